@@ -109,7 +109,6 @@ func inspectBinary(bin string) (path, commit string, file *File, err error) {
 	return path, commit, file, err
 }
 
-// coldBuildCommand returns a make command whose empty build cache and output are under dir.
 func coldBuildCommand(dir string, args []string) (*exec.Cmd, error) {
 	cache, err := os.MkdirTemp(dir, "cache-")
 	if err != nil {

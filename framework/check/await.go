@@ -137,7 +137,7 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	}
 	// A precheck (a case's single first request) has a short timeout, so a timeout counts only if the case's previous precheck timed out too.
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutPrechecks[i] == nil })
-	if p.stages != nil && len(silent) > 0 { // so many prechecks can overflow a busy backend's socket buffer, so resend the lost ones
+	if p.stages != nil && len(silent) > 0 { // stages is set for large batches, which can overflow a busy backend's socket buffer; resend the lost prechecks
 		again := make([][]candidate.Outcome, len(p.cases))
 		for i := range silent {
 			again[i] = silent[i]
@@ -312,7 +312,6 @@ func allCasesMet(cases []Case, outcomes [][]candidate.Outcome) bool {
 	return len(unmetIndexes(indexesUpTo(len(cases)), cases, outcomes)) == 0
 }
 
-// unmetIndexes returns indexes[k] for each cases[k] whose expectation is not met by outcomes[k].
 func unmetIndexes(indexes []int, cases []Case, outcomes [][]candidate.Outcome) (unmet []int) {
 	for k, i := range indexes {
 		if !cases[k].Want.Met(outcomes[k]) {

@@ -8,7 +8,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// anyKnownBug reports whether the predicate is true of any known deviation that applies to the running check.
 func anyKnownBug(is func(bug.Known) bool) bool {
 	return current != nil && slices.ContainsFunc(setup.KnownBugs, func(k bug.Known) bool {
 		return is(k) && spec.MatchesCheck(spec.Glob(k.Check), current.declared.Name)

@@ -102,7 +102,6 @@ func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) 
 	return sources, nil
 }
 
-// addressPerServiceFamily returns the address of a node in each IP family of the Services.
 func (c *Cluster) addressPerServiceFamily(node candidate.Node) (all []netip.Addr) {
 	for _, cidr := range c.cidrs {
 		if i := slices.IndexFunc(node.Addresses, func(a netip.Addr) bool { return a.Is4() == cidr.Addr().Is4() }); i >= 0 {

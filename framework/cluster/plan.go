@@ -55,7 +55,6 @@ func (c *Cluster) kubeProxyNotDetectedText() string {
 	return "not detected (" + cmp.Or(c.otherProxy, "unknown mode") + "), so only the behavior that all proxies share is tested; `conformance init` finds the rest"
 }
 
-// describeServiceCIDRs describes the Service CIDRs with their IP families, and which family is primary.
 func describeServiceCIDRs(ranges []netip.Prefix) string {
 	if len(ranges) == 2 {
 		return fmt.Sprintf("%s and %s: dual stack, %s first", ranges[0], ranges[1], familyName(ranges[0]))

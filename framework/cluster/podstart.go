@@ -48,7 +48,6 @@ func (p *pod) awaitStart(ctx context.Context) (*corev1.Pod, error) {
 	return started, err
 }
 
-// willRetryImagePull reports whether a pod waits for an image that the kubelet will try to pull again.
 func willRetryImagePull(o *corev1.Pod) bool {
 	return o.Status.Phase == corev1.PodPending && slices.ContainsFunc(o.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
 		return s.State.Waiting != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "RegistryUnavailable"}, s.State.Waiting.Reason)

@@ -116,7 +116,6 @@ func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName,
 	return p.agent.Ready(ctx, ready)
 }
 
-// restoreReadiness makes a pod ready again if a check has changed its readiness, and waits for that.
 func (p *pod) restoreReadiness(ctx context.Context) error {
 	if !p.readinessChanged.Load() {
 		return nil

@@ -38,7 +38,6 @@ func (t *turn) waitThenAcquire(ctx context.Context, allowed func() bool, taken f
 	}
 }
 
-// updateAndNotify updates the state, and wakes all waiters.
 func (t *turn) updateAndNotify(update func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -43,7 +43,6 @@ func (o *Options) baseConfig() *v1alpha4.Cluster {
 	return c
 }
 
-// nodePatches returns the kubeadm patches that apply to each node of c.
 func nodePatches(c *v1alpha4.Cluster) []kindconfig.Patches {
 	all := make([]kindconfig.Patches, len(c.Nodes))
 	for i := range all {

@@ -143,7 +143,6 @@ func CreateWith(ctx context.Context, p Provider, name, config string, nodeCount 
 	return create(ctx, p, name, config, logDir, nil, newReadinessWaiter(nodeCount))
 }
 
-// newReadinessWaiter returns a function that waits until a cluster with the given number of nodes is ready.
 func newReadinessWaiter(nodes int) func(ctx context.Context, kubeconfig string) error {
 	return func(ctx context.Context, kubeconfig string) error {
 		if err := waitForClusterReady(ctx, kubeconfig, nodes); err != nil {

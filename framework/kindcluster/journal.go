@@ -63,7 +63,6 @@ const (
 	stageWritingConfiguration = "Writing configuration"
 )
 
-// onStageStart registers f to be called when kind starts the given stage.
 func (l *stageLogger) onStageStart(stage string, f func()) {
 	l.hooks = append(l.hooks, func(begun string) {
 		if begun == stage {

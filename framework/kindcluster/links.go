@@ -45,7 +45,6 @@ func (l *Links) Narrow(ctx context.Context, node string, pod []netip.Addr, mtu i
 	return nil
 }
 
-// routeMTUScript returns a script that sets the MTU of the host route to each of the pod's addresses.
 func routeMTUScript(pod []netip.Addr, mtu int) string {
 	var script strings.Builder
 	for _, a := range pod {

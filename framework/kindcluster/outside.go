@@ -237,7 +237,6 @@ func ipFamilyFlag(a netip.Addr) string {
 	return "-6"
 }
 
-// clientCIDRInFamilyOf returns the node's client range in the IP family of a.
 func (n *gatewayNode) clientCIDRInFamilyOf(a netip.Addr) netip.Prefix {
 	return n.clientCIDRs[slices.IndexFunc(n.clientCIDRs, func(p netip.Prefix) bool { return p.Addr().Is4() == a.Is4() })]
 }

@@ -61,7 +61,6 @@ func (t *tunnel) forward(conn net.Conn, relay *exec.Cmd) {
 	_ = relay.Run()
 }
 
-// close closes the port and all connections.
 func (t *tunnel) close() {
 	t.listener.Close()
 	t.cancel()

@@ -129,7 +129,6 @@ type syncRecord struct {
 	objects  *proxy.Objects
 }
 
-// recordSync appends the proxy's programmed objects to the history if they have changed.
 func (l *nodeLag) recordSync(now time.Time) {
 	if n := len(l.history); n == 0 || l.history[n-1].objects != l.host.Programmed() {
 		l.history = append(l.history, syncRecord{now, l.host.Programmed()})

@@ -27,12 +27,10 @@ func (p *trafficPath) fromPod() bool     { return p.from.pod != nil }
 func (p *trafficPath) fromHost() bool    { return p.from.pod == nil && p.from.inCluster }
 func (p *trafficPath) fromOutside() bool { return !p.from.inCluster }
 
-// isOnEndpointNode reports whether the client is in the cluster and on the endpoint's node.
 func (p *trafficPath) isOnEndpointNode() bool {
 	return p.from.inCluster && p.to.host == p.from.entryNode
 }
 
-// targetsExternalAddress reports whether the client sent to an external IP or a load balancer IP.
 func (p *trafficPath) targetsExternalAddress() bool {
 	return p.kind == proxy.ExternalIP || p.kind == proxy.LoadBalancer
 }

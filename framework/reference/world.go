@@ -261,7 +261,6 @@ func readyConditions(ready bool) []corev1.PodCondition {
 	return []corev1.PodCondition{{Type: corev1.ContainersReady, Status: status}, {Type: corev1.PodReady, Status: status}}
 }
 
-// changePod applies the callback to a copy of the stored Pod object, and stores the result.
 func (w *world) changePod(p *pod, change func(*corev1.Pod)) error {
 	stored := w.server.Pod(p.Namespace, p.Name)
 	if stored == nil {

@@ -262,7 +262,6 @@ func (c *CheckVerdict) lineForRequirement(id spec.ID) string {
 	return v.sentence() + visible(parenthesizedSuffix(c.Failure.Location))
 }
 
-// oneLine collapses text to one line and truncates it to maxOneLineLength.
 func oneLine(text string) string {
 	return visible(truncateText(strings.Join(strings.Fields(text), " "), maxOneLineLength))
 }

@@ -46,7 +46,6 @@ func (l *Log) allowLines(lines int) bool {
 	return true
 }
 
-// flush prints the pending failures, if the rate limit allows it.
 func (l *Log) flush(w io.Writer) {
 	if len(l.pendingFailures) > 0 && l.allowLines(1) {
 		fmt.Fprintf(w, "%sfailed%s  %s\n", l.Palette.Red, l.Palette.Reset, visible(shortList(l.pendingFailures, 2)))

@@ -41,7 +41,6 @@ func (r *Report) WhyNotApplicable() (all []NotApplying) {
 	return all
 }
 
-// whyNotApplicable returns the reason of the requirement's first check that is not applicable.
 func (r *Report) whyNotApplicable(id spec.ID) string {
 	for _, c := range r.checksOf(id) {
 		if c.Verdict == check.NotApplicable {

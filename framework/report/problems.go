@@ -153,7 +153,6 @@ func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 	return problems
 }
 
-// describeBlockedChecks lists the blocked checks and what blocks them.
 func describeBlockedChecks(r *Report) (all []any) {
 	for _, c := range r.Checks {
 		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {

@@ -99,7 +99,6 @@ func mergeSelections(earlier, later *Report) *Selection {
 	return &s
 }
 
-// union returns the distinct elements of the lists, sorted.
 func union[T cmp.Ordered](lists ...[]T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }

@@ -82,7 +82,6 @@ func (m *kindModel) endCheck(r *check.Result, usedByCheck map[string]int64) {
 	}
 }
 
-// printTotals prints the pods and servers by cause, and returns the counts.
 func (m *kindModel) printTotals(out io.Writer) map[string]int64 {
 	var podsByCause int64
 	for _, cause := range slices.Sorted(maps.Keys(m.podsByCause)) {

@@ -130,7 +130,6 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	return checkProfilesCovered(out, dir)
 }
 
-// flagRejectedByCertify returns the name of a flag that the user set and that certify does not accept, or "".
 func (f *runFlags) flagRejectedByCertify() string {
 	for _, o := range f.optionTable {
 		if o.Traits&options.NoCertify != 0 && f.flagSet.Changed(o.Name) {

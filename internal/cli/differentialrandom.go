@@ -109,7 +109,6 @@ func readInputs[Input any](files []string, parse func([]byte) (Input, error)) (i
 	return inputs, nil
 }
 
-// compare tests the inputs read from files, or random inputs if no file was given.
 func (s *differentialTest[Input, D]) compare(ctx context.Context, out io.Writer, f *randomFlags, other candidate.Candidate, files []string, inputs []Input) error {
 	if len(files) > 0 {
 		return s.compareFiles(ctx, out, files, inputs)

@@ -140,7 +140,6 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// usage returns an error that makes the program exit with the code for invalid usage.
 func usage(format string, args ...any) error {
 	return &exitError{report.ExitUsage, fmt.Errorf(format, args...)}
 }

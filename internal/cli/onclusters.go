@@ -14,7 +14,6 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// clusterServiceCIDRs returns the Service CIDRs to create clusters with.
 func (f *runFlags) clusterServiceCIDRs() []string {
 	if len(f.ServiceCIDRs) == 0 {
 		return []string{spec.DefaultServiceCIDRs[:1].String()}

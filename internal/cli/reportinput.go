@@ -29,7 +29,6 @@ func isBundleArchive(path string) bool {
 	return err == nil && magic == [2]byte{0x1f, 0x8b} || strings.HasSuffix(path, ".tar.gz")
 }
 
-// isBundle reports whether a path is an archive, or a directory with a bundle manifest.
 func isBundle(path string) bool {
 	_, err := os.Stat(filepath.Join(path, bundle.ManifestFile))
 	return err == nil || isBundleArchive(path)

@@ -35,7 +35,8 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 		// Wait for the proxies before probing: polling this many probes is costly, and a session begun before an update may keep its old timeout.
 		st.awaitProxySync(ctx, st.controlFamilies)
 		if slices.ContainsFunc(trials, func(t probeTrial) bool { return t.session != nil || t.expected.Session.Lasts }) {
-			// Wait again: the first sync shows only that the proxies have begun to apply the change, and no probe can tell when a Service was re-created.
+			// The first sync shows only that the proxies have begun to apply the change. Wait for a second one, because a session that starts
+			// before a proxy re-creates its Service would be lost, and no probe can tell when that has happened.
 			st.awaitProxySync(ctx, st.controlFamilies)
 		}
 		if !st.testsSessionTimeouts {

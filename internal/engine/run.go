@@ -157,7 +157,6 @@ func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenari
 	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
 }
 
-// hasOnlyExternalClients reports whether there are scenarios, and none has a probe from inside the cluster.
 func hasOnlyExternalClients(scenarios []scenario.Scenario) bool {
 	probesInside := func(state scenario.State) bool {
 		return slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return !p.From.External() })

@@ -12,7 +12,6 @@ type tally struct {
 	unfinishedScenarios                               int // planned scenarios that lost their chosen node port to another Service in every attempt
 }
 
-// advance adds to the number of tested states, and updates the progress line.
 func (t *tally) advance(states int) {
 	t.statesDone += states
 	check.Progress(t.statesDone, t.statesPlanned, "scenario steps")

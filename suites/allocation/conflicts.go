@@ -182,7 +182,6 @@ func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i i
 	}), wantRejection)
 }
 
-// createConcurrently creates concurrentClientCount Services in parallel, and returns the responses.
 func createConcurrently(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service) []check.Response {
 	ginkgo.GinkgoHelper()
 	responses := make([]check.Response, concurrentClientCount)

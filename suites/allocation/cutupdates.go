@@ -185,7 +185,6 @@ func (u allocatingUpdate) chooseIPOrPort(ctx context.Context, cp *check.ControlP
 	return w
 }
 
-// competingService returns a new Service that requests the cluster IP or node port in w.
 func (w *requestedIPOrPort) competingService(cp *check.ControlPlane) *corev1.Service {
 	if w.ip != "" {
 		return check.Service(cp.Name("next"), check.WithClusterIP(w.ip), check.WithFamilies(w.family))

@@ -179,7 +179,6 @@ func managedByLabelOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.S
 	return got.Labels[networkingv1.LabelManagedBy]
 }
 
-// createIPAddress creates an IPAddress object, modified by mutate, and deletes it when the check ends.
 func createIPAddress(ctx context.Context, cp *check.ControlPlane, name string, mutate func(*networkingv1.IPAddress)) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddressJSON(name, mutate))).To(check.BeAccepted())

@@ -195,7 +195,6 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		})
 })
 
-// requestingNodePort returns an option that sets the type to NodePort and requests port as the first node port.
 func requestingNodePort(port int) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.Type = corev1.ServiceTypeNodePort

@@ -384,7 +384,6 @@ func createWithRetries(ctx context.Context, cp *check.ControlPlane, svc *corev1.
 	return retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc) })
 }
 
-// firstIPOtherThanAssigned returns the first of the given IPs that differs from the cluster IP in the response.
 func firstIPOtherThanAssigned(a check.Response, ips ...string) string {
 	i := slices.IndexFunc(ips, func(ip string) bool { return ip != ranges.ClusterIP(a).String() })
 	return ips[i]

@@ -26,7 +26,6 @@ func applyConfigWithSpec(fields string) string {
 
 func withForceApply() check.RequestOption { return check.Query("force", "true") }
 
-// beApplyConflict matches a 409 Conflict which reports that another field manager owns the field.
 func beApplyConflict(field string) gomegatypes.GomegaMatcher {
 	return And(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict),
 		HaveField("Status.Details.Causes", ContainElement(And(

@@ -113,7 +113,6 @@ func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip str
 		Fail(fmt.Sprintf("expected %s to be free again\nobserved %s", ip, obstacle))
 }
 
-// expectClusterIPInUse asserts that a request for ip by another Service is rejected.
 func expectClusterIPInUse(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
 	expectRejectedAsInUse(cp.Create(ctx, serviceRequestingIP(cp, ip)), clusterIPErrorPaths, "%s should be in use", ip)

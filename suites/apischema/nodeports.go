@@ -24,7 +24,6 @@ func withNodePort(port int32) check.ServiceOption {
 	})
 }
 
-// withNodePorts makes the Service a NodePort Service with one named port for each of these node ports.
 func withNodePorts(ports ...int32) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.Type, s.Spec.Ports = corev1.ServiceTypeNodePort, nil
@@ -41,7 +40,6 @@ func expectNodePortInUse(ctx context.Context, cp *check.ControlPlane, port int32
 	check.Probing(spec.APINodePortInUse, func() { expectNodePortRejected(ctx, cp, port, because) })
 }
 
-// expectNodePortRejected asserts that another Service's request for the node port is rejected.
 func expectNodePortRejected(ctx context.Context, cp *check.ControlPlane, port int32, because string) {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("second"), withNodePort(port)))
@@ -66,7 +64,6 @@ func expectNodePortsAllocated(cp *check.ControlPlane, svc *corev1.Service) {
 	}
 }
 
-// outOfRangeNodePorts returns -1 and the numbers just outside the node port range.
 func outOfRangeNodePorts(cp *check.ControlPlane) []int32 {
 	first, last := cp.NodePorts()
 	return slices.DeleteFunc([]int32{-1, int32(first - 1), int32(last + 1)}, func(port int32) bool { return port == 0 }) // drop 0, which is valid because it means unset

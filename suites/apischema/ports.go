@@ -61,7 +61,6 @@ func portWithAppProtocol(appProtocol string) corev1.ServicePort {
 	return corev1.ServicePort{Port: 80, AppProtocol: new(appProtocol)}
 }
 
-// expectAppProtocolsKept asserts that each appProtocol is accepted and returned unchanged.
 func expectAppProtocolsKept(ctx context.Context, cp *check.ControlPlane, appProtocols ...string) {
 	ginkgo.GinkgoHelper()
 	for _, p := range appProtocols {

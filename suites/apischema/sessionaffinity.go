@@ -17,7 +17,6 @@ func withAffinity(affinity corev1.ServiceAffinity) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = affinity })
 }
 
-// withAffinityTimeout sets sessionAffinity to ClientIP, with this timeout.
 func withAffinityTimeout(seconds int32) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP

@@ -15,7 +15,6 @@ func withTrafficDistribution(preference string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = new(preference) })
 }
 
-// expectTrafficDistributionsKept asserts that each trafficDistribution value is accepted and returned unchanged.
 func expectTrafficDistributionsKept(ctx context.Context, cp *check.ControlPlane, preferences ...string) {
 	ginkgo.GinkgoHelper()
 	for _, p := range preferences {

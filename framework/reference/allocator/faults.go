@@ -321,7 +321,6 @@ func changeUsableAddresses(f *fault.Fault, change func(prefix netip.Prefix, firs
 	}}
 }
 
-// hasNoUsableAddress reports whether a range is an IPv4 /31 or /32.
 func hasNoUsableAddress(prefix netip.Prefix) bool { return prefix.Addr().Is4() && prefix.Bits() > 30 }
 
 func withoutLastAddress(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {

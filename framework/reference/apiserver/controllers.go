@@ -204,7 +204,6 @@ var podSearchNamespace = rulebook.Rule(clusterRules, "pods-in-reach", func(names
 // A change to a controller-managed EndpointSlice triggers a reconciliation, which undoes it.
 var shouldRestoreSlice = rulebook.Rule(clusterRules, "slices-restored", controller.Generated, spec.ProxySlicesRestored)
 
-// endpointSlicesOf returns the EndpointSlices that are labeled with the Service's name or owned by it.
 func (s *Server) endpointSlicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSlice) {
 	all, _ := s.store.list(endpointSlices, svc.Namespace)
 	for _, e := range all {

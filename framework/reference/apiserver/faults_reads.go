@@ -72,7 +72,6 @@ var listFaults = []requestFaultEdit{
 	}},
 }
 
-// changeSelectors wraps a filter rule, so that it sees modified list options.
 func changeSelectors(change func(*internalversion.ListOptions)) func(filterRule) filterRule {
 	return func(right filterRule) filterRule {
 		return func(rq *request, options *internalversion.ListOptions) (func(object) bool, error) {

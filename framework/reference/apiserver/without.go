@@ -12,7 +12,6 @@ import (
 // lacks reports whether the server was started without a feature.
 func (s *Server) lacks(feature string) bool { return s.options.Absent.In(absent.API, feature) }
 
-// lacksDryRun returns an error if rq is a dry run and the server was started without the DryRun feature.
 func (rq *request) lacksDryRun() error {
 	if rq.server.lacks(spec.FeatureDryRun) && rq.r.URL.Query().Has("dryRun") {
 		return apierrors.NewBadRequest("the feature " + spec.FeatureDryRun + " is not supported")

@@ -139,7 +139,6 @@ var (
 
 func isTerminating(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil }
 
-// endpointHostname returns the pod's hostname if its subdomain is the Service's name, and "" otherwise.
 func endpointHostname(svc *corev1.Service, pod *corev1.Pod) string {
 	if pod.Spec.Subdomain != svc.Name {
 		return ""
@@ -147,7 +146,6 @@ func endpointHostname(svc *corev1.Service, pod *corev1.Pod) string {
 	return pod.Spec.Hostname
 }
 
-// podAddressesInFamily returns the pod's addresses in one IP family.
 func (t *reconciler) podAddressesInFamily(pod *corev1.Pod, family corev1.IPFamily) (addresses []string) {
 	for _, text := range podAddresses(pod) {
 		if a, err := netip.ParseAddr(text); err == nil && isAddressInFamily.In(t.book).Do(t.Service, family, a) {
@@ -157,7 +155,6 @@ func (t *reconciler) podAddressesInFamily(pod *corev1.Pod, family corev1.IPFamil
 	return addresses
 }
 
-// podAddresses returns status.podIPs, or status.podIP if only that is set.
 func podAddresses(pod *corev1.Pod) (addresses []string) {
 	for _, ip := range pod.Status.PodIPs {
 		addresses = append(addresses, ip.IP)
@@ -168,7 +165,6 @@ func podAddresses(pod *corev1.Pod) (addresses []string) {
 	return addresses
 }
 
-// endpointKey returns the key of an endpoint: its pod's UID or, without a pod, its addresses.
 func endpointKey(e *discoveryv1.Endpoint) string {
 	if e.TargetRef != nil && e.TargetRef.UID != "" {
 		return string(e.TargetRef.UID)

@@ -212,7 +212,6 @@ func (r *Reach) compareMutatingRule(ruleChanges []*ruleChange, right reflectedFu
 	return results
 }
 
-// copyArguments returns the arguments with a deep copy of each API object.
 func copyArguments(arguments []reflect.Value) []reflect.Value {
 	out := slices.Clone(arguments)
 	for i, v := range out {

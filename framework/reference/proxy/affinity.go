@@ -45,7 +45,6 @@ func (c *connection) sessionEndpoint(eligible []*Endpoint) *Endpoint {
 	return kept
 }
 
-// startSession pins the client to e, if the Service has session affinity.
 func (c *connection) startSession(e *Endpoint) {
 	if affinityEnabled.In(c.book).Do(c.dest) {
 		c.affinitySessions[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())] = &affinityEntry{e.Address, c.now}

@@ -133,14 +133,14 @@ func (c *connection) destination() *destination {
 			return ds[0]
 		}
 	}
-	if d := c.foreignVirtualServer(t); d != nil {
+	if d := c.destinationBehindForeignVirtualServer(t); d != nil {
 		return d
 	}
 	return lookUpService.In(c.book).Do(c, t)
 }
 
-// foreignVirtualServer returns the Service port behind t if t is an IPVS virtual server that another program copied to a new address, or nil.
-func (c *connection) foreignVirtualServer(t target) *destination {
+// destinationBehindForeignVirtualServer returns the Service port behind t if t is an IPVS virtual server that another program copied to a new address, or nil.
+func (c *connection) destinationBehindForeignVirtualServer(t target) *destination {
 	if !c.isIPVSMode() || !c.hasForeignVirtualServers {
 		return nil
 	}

@@ -69,7 +69,6 @@ var (
 	}, spec.ProxyEndpointAddressReused, spec.ProxyEndpointReadyInOneSlice)
 )
 
-// endpointList returns the port's endpoint list for an address type, or nil if the type is unknown.
 func (p *servicePort) endpointList(addressType discoveryv1.AddressType) *[]*Endpoint {
 	switch addressType {
 	case discoveryv1.AddressTypeIPv4:

@@ -128,7 +128,6 @@ var affinityFaults = []faultEdit{
 		spec.ProxyAffinityTimeoutDefault, spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
 }
 
-// disableAffinityIf returns an edit that turns session affinity off for the matching destinations.
 func disableAffinityIf(matches func(*destination) bool) func(*book) {
 	return func(b *book) {
 		affinityEnabled.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {

@@ -81,7 +81,6 @@ var lifecycleFaults = []faultEdit{
 // firstNodePort is the start of the default node port range.
 const firstNodePort = 30000
 
-// indexOfService returns the index of the Service with the same namespace and name, or -1.
 func indexOfService(services []*corev1.Service, svc *corev1.Service) int {
 	return slices.IndexFunc(services, func(s *corev1.Service) bool { return s.Namespace == svc.Namespace && s.Name == svc.Name })
 }

@@ -420,7 +420,6 @@ func hasIngressOfOtherFamily(s *service) bool {
 	return false
 }
 
-// maxEndpointCount returns the largest number of endpoints that any port has in one IP family.
 func (s *service) maxEndpointCount() (most int) {
 	for _, sp := range s.ports {
 		most = max(most, len(sp.v4), len(sp.v6))

@@ -121,7 +121,6 @@ var (
 	}, spec.ProxyHealthz)
 )
 
-// isUpToDate reports whether the proxy has synced at least once and no sync is overdue.
 func (n *Node) isUpToDate(now time.Time) bool {
 	return n.programmed != nil && !isSyncOverdue.In(n.book).Do(n, now)
 }

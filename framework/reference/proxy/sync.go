@@ -175,7 +175,6 @@ var (
 	runSync = rulebook.Rule(registry, "proxy-sync", syncProxy, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
 )
 
-// needsSync reports whether the current objects differ from the programmed ones.
 func (n *Node) needsSync(current *Objects) bool {
 	return n.programmed == nil || n.programmed.Version != current.Version
 }

@@ -20,7 +20,6 @@ func allFaults() []faultEdit {
 		trafficPolicyFaults, loadBalancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, cidrAndRequestedIPFaults, concurrencyFaults, narrowWriteFaults)
 }
 
-// edit modifies the rules in b for each enabled fault.
 func (b *book) edit(on Faults) { fault.Apply(b, allFaults(), on) }
 
 // withExtraValidation returns a wrapper that runs an additional validator before a rule. If that validator reports errors, the rule is skipped.

@@ -359,7 +359,6 @@ func leakNodePorts(b *book) {
 	takenNodePortsReturned.In(b).Wrap(skipRollbackIf(func(t *Transaction) bool { return !t.dryRun }))
 }
 
-// skipRollbackIf wraps a rollback rule, so that it releases nothing when the condition holds.
 func skipRollbackIf(condition func(*Transaction) bool) func(rollbackRule) rollbackRule {
 	return func(right rollbackRule) rollbackRule {
 		return func(t *Transaction) {

@@ -151,7 +151,6 @@ func (r *Rules) yieldToNextWrite() {
 	}
 }
 
-// runAfterRaceWindow returns immediately, and runs the callback with r.mu held after raceWindow has passed.
 func (r *Rules) runAfterRaceWindow(do func()) {
 	time.AfterFunc(raceWindow, func() {
 		r.mu.Lock()

@@ -100,7 +100,6 @@ var optionalFieldFaults = []faultEdit{
 		spec.APILoadBalancerIP), addDefaultingStep(func(svc *corev1.Service) { svc.Spec.LoadBalancerIP = "" })},
 }
 
-// addDefaultingStep returns an edit that adds a defaulting step after all others.
 func addDefaultingStep(modify defaulting) func(*book) {
 	return func(b *book) { serviceDefaults.Append(b, modify) }
 }

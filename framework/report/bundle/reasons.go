@@ -228,7 +228,6 @@ func (s skippedCheck) mayNeedUnsupportedFeatureGates() bool {
 	return s.acceptUnverified(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
 }
 
-// acceptForCheckPrefix returns a condition that accepts a skip reason if the check's name starts with prefix.
 func acceptForCheckPrefix(prefix string) func(skippedCheck) bool {
 	return func(s skippedCheck) bool { return s.acceptUnverified(strings.HasPrefix(s.check.Name, prefix)) }
 }

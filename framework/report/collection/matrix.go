@@ -166,7 +166,6 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 	}
 }
 
-// columnTitles returns the escaped names of the reports, with their catalogue versions.
 func (m *Matrix) columnTitles(escape func(string) string) (names []string) {
 	for i, name := range m.Reports {
 		if i < len(m.Catalogues) {

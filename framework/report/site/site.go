@@ -306,7 +306,6 @@ func (s *builder) buildOverview() *overview {
 // rankByCSSClass orders the CSS classes of verdicts, worst first.
 var rankByCSSClass = map[string]int{"bad": 0, "unknown": 2, "known": 3, "good": 4}
 
-// addResult adds a report's result to the matching group in Found.
 func (r *requirementRow) addResult(class, verdict, why, name string) {
 	i := slices.IndexFunc(r.Found, func(f resultGroup) bool { return f.Verdict == verdict && f.Why == why })
 	if i < 0 {

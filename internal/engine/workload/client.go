@@ -75,7 +75,6 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 	return a, o, false
 }
 
-// changeableServices returns the Services that the client may change: those without a lost request.
 func (c *client) changeableServices() (live []*ownedService) {
 	for _, o := range c.services {
 		if o.lostRequest == nil {
@@ -141,7 +140,6 @@ func (c *client) randomState() *serviceState {
 	return c.states[0]
 }
 
-// nextState picks a state that the Service can change to, or returns nil if there is none.
 func (c *client) nextState(own *ownedService) *serviceState {
 	if len(own.state.nextStates) == 0 {
 		return nil

@@ -39,7 +39,6 @@ func Parse(data []byte) (Scenario, error) {
 	return s, nil
 }
 
-// inRange reports whether all numbers are in [0, limit).
 func inRange(limit int, numbers ...int) bool {
 	return !slices.ContainsFunc(numbers, func(n int) bool { return n < 0 || n >= limit })
 }

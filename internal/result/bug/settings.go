@@ -148,7 +148,6 @@ func (s Settings) all(yield func(name, value string) bool) {
 	}
 }
 
-// areSatisfiedBy reports whether every setting in s has the same value in the given settings.
 func (s Settings) areSatisfiedBy(other Settings) bool {
 	for name, value := range s.all {
 		if other.Get(name) != value {

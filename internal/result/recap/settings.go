@@ -157,7 +157,6 @@ func ProxySettings(proxy candidate.ProxyConfiguration) string {
 	return joinWithPrefix(" with the proxy settings ", settingsOf(data).list(true))
 }
 
-// joinWithPrefix returns prefix followed by the comma-separated list, or "" if the list is empty.
 func joinWithPrefix(prefix string, list []string) string {
 	if len(list) == 0 {
 		return ""

@@ -78,7 +78,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			switch {
 			case d.Verdict == NotApplicable, d.Verdict == NotTested && record.OutOfScope:
 			case d.Verdict == Excused:
-				r.hasFullEvidence, r.hasUserDeviation = true, r.hasUserDeviation || record.Deviations[d.Deviation].Own
+				r.hasFullEvidence, r.excusedByUsersExpectations = true, r.excusedByUsersExpectations || record.Deviations[d.Deviation].Own
 			case o.State == Violated:
 				r.Broken, r.crashed = true, r.crashed || o.Reason == Crashed
 			case o.State == Held:
@@ -117,7 +117,7 @@ func (v *Verdicts) decideGroup(name string, complete bool, isMember func(*Requir
 			counts = Failed
 		case must && !r.passedOrFailed(), r.Verdict == NotApplicable:
 			counts = r.Verdict
-		case must && r.hasUserDeviation:
+		case must && r.excusedByUsersExpectations:
 			counts = AsExpected
 		case r.passedOrFailed():
 			counts = Passed

@@ -78,7 +78,7 @@ type Requirement struct {
 	// Checks is the number of check results for the requirement, and LeftOut is how many of them did not test it.
 	Checks, LeftOut int
 
-	hasFullEvidence, hasWeakEvidence, hasUserDeviation, crashed bool
+	hasFullEvidence, hasWeakEvidence, excusedByUsersExpectations, crashed bool
 }
 
 func (r *Requirement) passedOrFailed() bool {

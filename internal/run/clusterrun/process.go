@@ -101,7 +101,6 @@ func (r *Run) clusterOutput(i int) aboveProgressWriter {
 	return out
 }
 
-// errorWithStderr adds the error output of a child process to the error with which it exited or failed to start.
 func errorWithStderr(exitErr error, stderr string) error {
 	stderr = strings.TrimPrefix(strings.TrimSpace(stderr), "conformance: ")
 	if stderr == "" {

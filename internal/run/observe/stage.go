@@ -49,7 +49,6 @@ func (s *fixture) createService(ctx context.Context, pods []candidate.Pod, optio
 	return service{svc, s.CreateSlice(ctx, s.Slice(svc, pods...)), check.ServiceAddress(svc, svc.Spec.Ports[0].Port)}
 }
 
-// createReachableService creates a Service for the backend, and waits until the client reaches it.
 func (s *fixture) createReachableService(ctx context.Context, options ...check.ServiceOption) service {
 	ginkgo.GinkgoHelper()
 	svc := s.createService(ctx, []candidate.Pod{s.backend}, options...)

@@ -23,7 +23,6 @@ type Policy struct {
 	Image, PullSecret string
 }
 
-// quoteJSON returns value as JSON, quoted as one shell word.
 func quoteJSON(value any) string {
 	text, _ := json.Marshal(value) // cannot fail: callers pass only plain data
 	return shellQuote(string(text))

@@ -195,7 +195,6 @@ func (w *scriptWriter) loopIteration(steps []*step, period, round, serial int) (
 	return lines
 }
 
-// variablesToCapture returns the variables that get their value in s and that the script uses.
 func (w *scriptWriter) variablesToCapture(s *step) []*variable {
 	return slices.DeleteFunc(slices.Clone(w.variables), func(v *variable) bool { return v.step != s || !w.usedVariables[v] })
 }

@@ -102,8 +102,8 @@ func suiteOf(f *fault.Fault) string {
 	return map[string]string{"proxy": "proxy", "alloc": "allocation", "api": "apischema"}[prefix]
 }
 
-// Run records a baseline for one fault after another, until it has n baselines, and reports whether they met the quality thresholds. If n is 0,
-// it only tests t.Pairs pairs of faults that break the same requirement.
+// Run generates an expectations file (a baseline) for each of n faults, and reports whether enough of the files accept their own fault and no
+// second one. If n is 0, it only tries t.Pairs second faults that break the same requirement as the first.
 func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool, err error) {
 	for _, f := range faults {
 		if n > 0 && len(t.baselineSizes) == n || n == 0 && t.sameRequirementCatchRate.attempts >= t.Pairs {

@@ -86,7 +86,6 @@ The randomized tests count and report these differences but do not fail on them.
 	return b.String()
 }
 
-// escapeCell escapes text for a Markdown table cell.
 func escapeCell(text string) string {
 	return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "|", `\|`)
 }

@@ -264,7 +264,6 @@ func sortedKeys(m map[string]any) []string {
 	return keys
 }
 
-// toJSON formats a value for messages and comparisons.
 func toJSON(value any) string {
 	data, err := json.Marshal(value)
 	if err != nil {

@@ -88,7 +88,6 @@ func describeNotPassed(r *report.Report, onlyFatal bool) (lines []string) {
 
 func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
 
-// joinFirstFew joins the first five lines, and appends the number of omitted ones.
 func joinFirstFew(lines []string) string {
 	const shown = 5
 	if len(lines) > shown {

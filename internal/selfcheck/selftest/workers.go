@@ -88,7 +88,6 @@ func (w *workerPool) runBatch(ctx context.Context, program []string, batch []job
 	}
 }
 
-// forEachConcurrently calls f for each item in a separate goroutine, and waits for all calls to return.
 func forEachConcurrently[T any](items []T, f func(T)) {
 	var calls sync.WaitGroup
 	for _, item := range items {

@@ -307,7 +307,6 @@ func (l *Lab) Close(context.Context) error {
 	return err
 }
 
-// runsCustomCommands reports whether the lab runs any custom command through a shell.
 func (l *Lab) runsCustomCommands() bool {
 	return l.Proxy.Command != "" || l.Proxy.Setup != "" || l.Binaries.Servers.EtcdCommand != "" || l.Binaries.Servers.APIServerCommand != ""
 }

@@ -67,7 +67,6 @@ func (s *Set) Proxy() candidate.Implementation {
 	return candidate.Implementation{Name: s.daemonSet.Name, Version: tag}
 }
 
-// listPods returns the pods of the DaemonSet that are not being deleted.
 func (s *Set) listPods(ctx context.Context) ([]corev1.Pod, error) {
 	list, err := s.pods.List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -55,7 +55,6 @@ func (a *backendResponse) httpResponse(last bool) []byte {
 	return fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n%s\r\n%s", len(body), connection, body)
 }
 
-// copyToOutcome copies the backend's identity and the observed source address into the outcome.
 func (a *backendResponse) copyToOutcome(o *candidate.Outcome) {
 	o.Pod, o.PodPort, o.Source = candidate.PodName{Namespace: a.Namespace, Name: a.Pod}, a.Port, a.Source
 }
@@ -100,7 +99,6 @@ func parseLineWithSize(verb, line string) (token string, n int, ok bool) {
 	return fields[1], n, err == nil && n > 0 && n <= candidate.MaxPayload
 }
 
-// paddedDatagramRequest returns a UDP request that is padded with a payload to n bytes.
 func paddedDatagramRequest(token string, n int) []byte {
 	head := payloadRequestLine(token, n)
 	return append([]byte(head), pseudoRandomBytes(token, max(0, n-len(head)))...)

@@ -14,7 +14,6 @@ import (
 // child process holds a copy of every socket between fork and exec.
 const portReleaseTimeout = 2 * time.Second
 
-// isPortInUse reports whether bind or connect failed because another socket has the port.
 func isPortInUse(err error) bool {
 	return errors.Is(err, unix.EADDRINUSE) || errors.Is(err, networkError{unix.EADDRNOTAVAIL})
 }

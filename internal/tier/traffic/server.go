@@ -109,7 +109,6 @@ func (s *Server) Close() {
 	s.goroutines.Wait()
 }
 
-// closeWithReset closes a TCP connection with a RST instead of a FIN.
 func closeWithReset(c *net.TCPConn) {
 	_ = c.SetLinger(0)
 	c.Close()

@@ -75,7 +75,6 @@ func (c *connection) runPacketExchange(ctx context.Context, in Namespace, probe 
 	return nil
 }
 
-// exchangePayloads sends each payload size in turn, and stops at the first failure.
 func (c *connection) exchangePayloads(probe candidate.Probe, ask func(*candidate.Probe, *candidate.Outcome) error, payloads []int) (step string, err error) {
 	for _, probe.Payload = range payloads {
 		if err := ask(&probe, &candidate.Outcome{}); err != nil {

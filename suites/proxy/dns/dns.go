@@ -34,7 +34,6 @@ func primaryRecordType(net *check.Network) candidate.RecordType {
 	return addressRecordType(net.PrimaryFamily())
 }
 
-// wantPodIPs returns the expectation that a name resolves to the IPs of pods in the primary IP family.
 func wantPodIPs(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
 	var addresses []netip.Addr
 	for _, p := range pods {

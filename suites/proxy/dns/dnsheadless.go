@@ -21,7 +21,6 @@ func headlessService(name string, options ...check.ServiceOption) *corev1.Servic
 	return check.Service(name, append([]check.ServiceOption{port, check.Headless()}, options...)...)
 }
 
-// podIPsLookup returns a lookup of the name of svc that expects the IPs of pods in the primary IP family.
 func podIPsLookup(net *check.Network, svc *corev1.Service, pods ...candidate.Pod) check.Lookup {
 	return check.Ask(primaryRecordType(net), dnsName(svc), wantPodIPs(net, pods...))
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// allAddressesCIDR returns the /0 CIDR of the given address's IP family.
 func allAddressesCIDR(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, 0).Masked() }
 
 var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {

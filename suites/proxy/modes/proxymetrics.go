@@ -135,7 +135,6 @@ func (m *metricsSnapshot) sumForFamily(family corev1.IPFamily, name string, labe
 	return sums[string(family)] + sums[""]
 }
 
-// timeSpannedByScrapes returns the time from the start of the first scrape to the end of the second.
 func timeSpannedByScrapes(first, second *metricsSnapshot) time.Duration {
 	return second.receivedAt.Sub(first.requestedAt)
 }

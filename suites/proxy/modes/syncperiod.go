@@ -48,7 +48,6 @@ func newIdleNode(ctx context.Context, net *check.Network) *idleNode {
 	return &idleNode{net: net, node: node, probeClient: client, serviceAddress: check.ServiceAddress(svc, kit.ExposedPort), trafficCases: trafficCases}
 }
 
-// isServing opens one connection to the Service through the node, and reports whether it gets a response.
 func (n *idleNode) isServing(ctx context.Context) bool {
 	ginkgo.GinkgoHelper()
 	return n.net.Send(ctx, candidate.Probe{From: n.probeClient, To: n.serviceAddress, Protocol: corev1.ProtocolTCP})[0][0].Result == candidate.Answered

@@ -58,7 +58,6 @@ func createScaleTestService(ctx context.Context, net *check.Network, all []candi
 	return m
 }
 
-// replaceEndpoints updates the EndpointSlice to list the pods that pickTenPods selects for index i.
 func (m *scaleTestService) replaceEndpoints(ctx context.Context, net *check.Network, all []candidate.Pod, i int) {
 	ginkgo.GinkgoHelper()
 	m.pods = pickTenPods(all, i)
@@ -86,7 +85,6 @@ func (m *scaleTestService) exactEndpointCases(clients ...candidate.Client) []che
 	return m.targetPortCases(kit.ExactlyBy(kit.ScaleBackendCount, m.pods...), clients...)
 }
 
-// singleProbeCases returns cases that send one probe from each client to each Service.
 func singleProbeCases(all []*scaleTestService, clients []candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, m := range all {

@@ -139,7 +139,6 @@ func (c *endpointChooser) collectSelectedEndpoints(state *scenario.State, port s
 	}
 }
 
-// backendsWhere returns the members of c.Backends whose endpoint satisfies the predicate.
 func (c *endpointChooser) backendsWhere(match func(e *scenario.Endpoint) bool) (set Set) {
 	for b := range c.endpoints {
 		if c.Backends.Has(b) && match(&c.endpoints[b]) {

@@ -137,7 +137,6 @@ func setFamilyPolicy(p corev1.IPFamilyPolicy) edit {
 	return editSpec(func(s *corev1.ServiceSpec) { s.IPFamilyPolicy = &p })
 }
 
-// setFamilies sets spec.ipFamilies to the entries of Env.Families with these indexes.
 func setFamilies(order ...int) edit {
 	return func(s *corev1.Service, e *Env) {
 		s.Spec.IPFamilies = nil

@@ -119,7 +119,6 @@ func setLoadBalancerClass(name string) edit {
 	return editSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerClass = &name })
 }
 
-// copyPort appends a changed copy of the first port, without its node port.
 func copyPort(alter func(*corev1.ServicePort)) edit {
 	return func(s *corev1.Service, _ *Env) {
 		s.Spec.Ports = append(s.Spec.Ports, s.Spec.Ports[0])

@@ -29,7 +29,6 @@ func (s Seen) String() string {
 	return strings.Join(all, ", ")
 }
 
-// countBackendResults returns how many of the results in s name a backend.
 func (s Seen) countBackendResults() (n int) {
 	for what := range s {
 		if strings.HasPrefix(what, backendPrefix) {

@@ -68,7 +68,6 @@ var Tolerances = []Tolerance{
 	},
 }
 
-// isOnly reports whether s contains the given result and no other.
 func (s Seen) isOnly(what string) bool { return len(s) == 1 && s[what] }
 
 func toleranceOf(s *scenario.State, p *scenario.Probe, want, seen Seen) *Tolerance {

@@ -82,7 +82,6 @@ func (l *layoutWriter) writeHeader(path string, size int64) error {
 	return l.tar.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path, Mode: 0o644, Size: size, ModTime: epoch, Format: tar.FormatUSTAR})
 }
 
-// writeBlob writes content under the path that its digest determines.
 func (l *layoutWriter) writeBlob(digest v1.Hash, size int64, content io.Reader) error {
 	if err := l.writeHeader("blobs/"+digest.Algorithm+"/"+digest.Hex, size); err != nil {
 		return err

@@ -83,7 +83,6 @@ func (d *dataPlane) healthCheckNodePort(ctx context.Context, address netip.Addr)
 	return 0, nil
 }
 
-// addressInFamilyOf returns the node's address in the same IP family as a.
 func (n *Node) addressInFamilyOf(a netip.Addr) netip.Addr {
 	own := n.network.Addresses
 	return own[slices.IndexFunc(own, func(o netip.Addr) bool { return o.Is4() == a.Is4() })]

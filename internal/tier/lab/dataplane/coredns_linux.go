@@ -107,7 +107,6 @@ func (w *World) startDNS(ctx context.Context) (_ *process.Process, err error) {
 	}
 }
 
-// stop kills the server if it is running, and prevents further starts.
 func (s *dnsServer) stop(dir *process.RunDir) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

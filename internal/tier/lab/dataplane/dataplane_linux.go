@@ -310,7 +310,6 @@ func (d *dataPlane) node(name string) (*Node, error) {
 	return d.addedNode(name)
 }
 
-// addedNode returns the named node, which must be one that this check added.
 func (d *dataPlane) addedNode(name string) (*Node, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -184,7 +184,6 @@ func (n *Node) StopProxy() {
 	}
 }
 
-// unexpectedProxyExitError returns an error that describes the proxy's exit, if it exited unexpectedly.
 func (n *Node) unexpectedProxyExitError() error {
 	n.mu.Lock()
 	proxy := n.proxy

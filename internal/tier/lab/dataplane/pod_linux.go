@@ -30,7 +30,6 @@ type pod struct {
 	backend *traffic.Server // nil after the backend was killed
 }
 
-// networkNamespace returns the network namespace of the pod's sockets.
 func (p *pod) networkNamespace() *network.Namespace {
 	switch {
 	case p.network != nil:

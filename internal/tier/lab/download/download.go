@@ -51,7 +51,6 @@ func New(say func(line string)) *Client {
 	return &Client{Say: say, httpClient: &http.Client{Transport: transport, CheckRedirect: checkRedirect}, initialRetryDelay: firstRetryDelay, stallTimeout: defaultStallTimeout}
 }
 
-// checkRedirect rejects long redirect chains and redirects from HTTPS to plain HTTP.
 func checkRedirect(next *http.Request, before []*http.Request) error {
 	switch {
 	case len(before) >= 10:

@@ -18,7 +18,6 @@ const CoreDNS Component = "coredns"
 
 const coreDNSModule = "github.com/coredns/coredns"
 
-// coreDNSFor returns the version of CoreDNS that the lab runs with Kubernetes version v.
 func coreDNSFor(v Version) string { return releases.For(v.Minor).CoreDNS }
 
 // coreDNSMainSource is a main package for CoreDNS with only the plugins that CoreFile uses. The full CoreDNS includes the clients of three cloud

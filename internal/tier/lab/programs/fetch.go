@@ -106,7 +106,6 @@ type wrongFileError struct{ error }
 
 func (e *wrongFileError) Unwrap() error { return e.error }
 
-// lockOf returns the path of the lock file that guards version v in the cache.
 func lockOf(cacheDir string, v Version) string { return filepath.Join(cacheDir, v.String()+".lock") }
 
 // fetcher holds the state of one call of Fetch.

@@ -100,7 +100,6 @@ func releaseBinaries(s Sources, v Version, etcd, arch string) []releaseBinary {
 	)
 }
 
-// etcdVersionFor returns the version of etcd to download for Kubernetes version v.
 func etcdVersionFor(v Version) string { return releases.For(v.Minor).Etcd }
 
 var etcdVersionPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0-9]{0,3}))$`)
@@ -114,7 +113,6 @@ func parseEtcdVersion(s string) (string, error) {
 	return "v" + m[1], nil
 }
 
-// withoutOptional removes the components that a lab can run without.
 func withoutOptional(components []Component) []Component {
 	return slices.DeleteFunc(slices.Clone(components), func(c Component) bool { return c == CoreDNS || c == ServiceController })
 }
