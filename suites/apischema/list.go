@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("a list", func() {
 					"spec.type=ClusterIP,metadata.name=unheardof": {},
 				})
 			}
-			for selector, want := range selections {
+			for selector, want := range sortedByKey(selections) {
 				Expect(serviceNames(cp.List(ctx, fields(selector))), check.As("Services in the list").After("listed Services with fieldSelector %q", selector)).To(Equal(want), "selector %q", selector)
 			}
 		})

@@ -121,9 +121,9 @@ var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiFields, "declares every Service field with its type in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := fetchOpenAPISchemas(ctx, cp)
-			for name, fields := range documentedFieldTypes {
+			for name, fields := range sortedByKey(documentedFieldTypes) {
 				schema := mustGetCoreV1Schema(schemas, name)
-				for field, kind := range fields {
+				for field, kind := range sortedByKey(fields) {
 					Expect(schema.Properties, check.As("properties in the OpenAPI schema of %s", name).Observed("it is missing")).To(HaveKey(field), "%s.%s", name, field)
 					property := schema.Properties[field]
 					Expect(property.typeName(), check.As("the type of %s.%s in the OpenAPI schema", name, field)).To(Equal(kind), "%s.%s", name, field)

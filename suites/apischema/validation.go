@@ -25,7 +25,7 @@ var _ = ginkgo.Describe("field validation", func() {
 
 	check.It(spec.APIFieldValidationStrict, "rejects unknown and duplicate fields on create with fieldValidation Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, body := range bodiesWithBadFields {
+			for field, body := range sortedByKey(bodiesWithBadFields) {
 				Expect(postServiceJSON(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
 				cp.NotStored(ctx, "sloppy")
 			}
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("field validation", func() {
 
 	check.It(spec.APIFieldValidationWarn, "warns about unknown and duplicate fields on create with fieldValidation Warn or unset", check.Claiming(spec.FeatureWarnings),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, body := range bodiesWithBadFields {
+			for field, body := range sortedByKey(bodiesWithBadFields) {
 				for _, options := range [][]check.RequestOption{{check.FieldValidation("Warn")}, {}} { // Warn is the default
 					a := postServiceJSON(ctx, cp, []byte(body), options...)
 					Expect(a).To(check.BeAccepted(), "%s", field)
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("field validation", func() {
 
 	check.It(spec.APIFieldValidationIgnore, "accepts unknown and duplicate fields without a warning with fieldValidation Ignore",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, body := range bodiesWithBadFields {
+			for field, body := range sortedByKey(bodiesWithBadFields) {
 				a := postServiceJSON(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
 				Expect(a).To(check.BeAccepted(), "%s", field)
 				Expect(warningsAbout(unknownFieldPattern+"|"+regexp.QuoteMeta(field), a)).To(BeEmpty(), "%s", field)
