@@ -3,6 +3,7 @@ package report
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -128,6 +129,7 @@ func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 			},
 			func(f failure) bool { return f.Requirement == o.Requirement },
 			func(f failure) bool { return f.check.Suite == o.check.Suite },
+			failure.rejectsValidWrite,
 		} {
 			if i < 0 {
 				i = slices.IndexFunc(u.bugs, func(b bug.Bug) bool {
@@ -143,6 +145,11 @@ func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 			u.addNote("check that %s is the reason why %s was inconclusive: %s", u.bugs[i].Requirement, o.Requirement, oneLine(o.Evidence))
 		}
 	}
+}
+
+// rejectsValidWrite reports whether the API server rejected a Service that it must accept. That can break the setup of a check in any suite.
+func (f failure) rejectsValidWrite() bool {
+	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.Observed == bug.Status(http.StatusUnprocessableEntity) })
 }
 
 // If this many new entries have the same requirement and wrong result, the bug is probably random and not triggered by a setting.

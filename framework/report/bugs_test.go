@@ -175,6 +175,21 @@ func TestABugBlocksAControlButNoBrokenEnvironment(t *testing.T) {
 	}
 }
 
+func TestOnlyARejectedWriteBlocksAnotherSuite(t *testing.T) {
+	blocked := resultWithFailedCases(localDropsID, "b").WithOutcomes([]check.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: "why"}})
+	for observed, want := range map[string]int{"http-422": ExitConformant, "accepted": ExitUnknown} {
+		failed := resultWithFailedCases(spec.APITypeChange, "a", bug.Facts{Request: "patch", Field: "spec.type", Observed: observed})
+		failed.Suite = string(spec.APISchema)
+		file, _ := Build(Run{}, []check.Result{failed, blocked}).Baseline()
+		if got := exitCodeWith(t, string(file), failed, blocked); got != want {
+			t.Errorf("exit code %d, want %d, under\n%s", got, want, file)
+		}
+		if got := exitCodeWith(t, string(file), failed, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)); got != ExitNonConformant {
+			t.Errorf("a bug in the blocked requirement exits %d under\n%s", got, file)
+		}
+	}
+}
+
 func TestAnUpdateKeepsWhatTheUserWrote(t *testing.T) {
 	r := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b"), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)})
 	const fixed = "- {requirement: proxy-hairpin, observed: no-answer, reason: old} # ours\n"
