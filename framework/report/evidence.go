@@ -31,8 +31,8 @@ func (c *CheckVerdict) checkEvidence() error {
 	return nil
 }
 
-// verifyAddresses validates the cluster IPs that a passed check recorded. None may be duplicate or unusable. If the check tests allocation order, no IP from
-// the upper (dynamic) band of the Service CIDR may follow one from the lower (static) band.
+// verifyAddresses validates the cluster IPs that a passed check recorded against the requirements that it tests: they are usable, distinct, and
+// from the upper band first. A check that fills a range for another purpose may pass although one of the addresses is wrong.
 func (c *CheckVerdict) verifyAddresses(a *check.Addresses) error {
 	cidr, err := netip.ParsePrefix(a.ServiceCIDR)
 	if err != nil {
@@ -44,17 +44,19 @@ func (c *CheckVerdict) verifyAddresses(a *check.Addresses) error {
 	if c.Verdict != check.Conformant {
 		return nil
 	}
+	tests := func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }
 	bands, seen, lower := check.BandsOf(cidr), map[int]bool{}, 0
 	for _, offset := range a.Offsets {
 		addr := check.AddressPlus(bands.Network, big.NewInt(int64(offset)))
+		usable := bands.InStatic(addr) || bands.InDynamic(addr)
 		switch {
-		case offset < 0 || !(bands.InStatic(addr) || bands.InDynamic(addr)):
+		case offset < 0 || !cidr.Contains(addr) || !usable && tests(spec.AllocDynamicNotNetworkOrBroadcast):
 			return fmt.Errorf("it is conformant, but the unusable address %s was allocated", addr)
-		case seen[offset]:
+		case seen[offset] && tests(spec.AllocUnique):
 			return fmt.Errorf("it is conformant, but %s was allocated twice", addr)
 		case bands.InStatic(addr):
 			lower++
-		case lower > 0 && slices.Contains(c.Requirements, spec.AllocUpperBandFirst):
+		case lower > 0 && usable && tests(spec.AllocUpperBandFirst):
 			return fmt.Errorf("it is conformant, but %s from the upper band was allocated after an address from the lower band", addr)
 		}
 		seen[offset] = true

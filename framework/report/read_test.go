@@ -32,6 +32,20 @@ func sampleReport(t *testing.T) *Report {
 	}, []check.Result{conformant, red, traffic, result(must, "d", check.Unknown), result(must, "e", check.NotApplicable)})
 }
 
+func TestAddressesContradictOnlyThePassOfTheirRequirement(t *testing.T) {
+	for broken, offsets := range map[spec.ID][]int{
+		spec.AllocDynamicNotNetworkOrBroadcast: {40, 255, 3}, spec.AllocUnique: {40, 40, 3}, spec.AllocUpperBandFirst: {3, 40},
+	} {
+		for _, id := range []spec.ID{spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocUnique, spec.AllocUpperBandFirst, spec.AllocDNSAddressDynamic} {
+			passed := result(id, "a", check.Conformant)
+			passed.Evidence = []check.Evidence{{Addresses: &check.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: offsets}}}
+			if _, err := Decode(asJSON(Build(Run{}, []check.Result{passed}))); (err != nil) != (id == broken) {
+				t.Errorf("a pass of %s with the offsets %v: error %v", id, offsets, err)
+			}
+		}
+	}
+}
+
 func TestOpenReadsWhatARunHasWritten(t *testing.T) {
 	dir := t.TempDir()
 	folder, err := OpenFolder(dir)

@@ -2,6 +2,7 @@ package selftest
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -150,6 +151,13 @@ func describeWrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 
 // baselineOf returns the expectations that `report baseline` would write for a report, as --expectations would read them.
 func baselineOf(r *report.Report) (e report.Expectations, err error) {
+	stored, err := json.Marshal(r)
+	if err == nil {
+		r, err = report.Decode(stored) // the command reads the report from a file, and refuses one that contradicts itself
+	}
+	if err != nil {
+		return e, err
+	}
 	text, err := r.Baseline()
 	if err == nil {
 		err = yaml.UnmarshalStrict(text, &e)
