@@ -23,7 +23,8 @@ type candidateFaults struct {
 }
 
 // verifyChecksCanFail searches, for each check in s.CanFail, for a fault that makes it fail one of the requirements that it tests. It tries only the
-// faults that can affect the check, and stops at the first that works.
+// faults that can affect the check, and stops at the first that works. If none does, it accepts a fault that the check correctly reports under
+// another requirement, as generated checks do, and the scorecard says so.
 func (s *session) verifyChecksCanFail(ctx context.Context) {
 	if len(s.CanFail) == 0 {
 		return
@@ -43,6 +44,8 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 			open = append(open, candidateFaults{&d, sortFaultsByLikelihood(faults, &d, s.Hints[d.Name])})
 		}
 	}
+	var mu sync.Mutex
+	failsOtherRequirement := map[string]*fault.Fault{}
 	failedBy := func(f *fault.Fault, names []string) (failed []string) {
 		some := filter(items, func(i durations.Item) bool { return slices.Contains(names, i.Name) && reach[f].has(i) })
 		j := s.jobForFault(f)
@@ -51,6 +54,10 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 			own := some[slices.Index(j.Only, resultKey(&r))].Requirements
 			if r.Violates(own...) {
 				failed = append(failed, r.Check)
+			} else if r.Violates(f.Breaks...) {
+				mu.Lock()
+				failsOtherRequirement[r.Check] = f
+				mu.Unlock()
 			}
 		}
 		return failed
@@ -61,9 +68,18 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 			s.recordResult(ctx, fmt.Sprintf("can fail    %-44s with %s", id, f.Name), func(card *Card) { card.FailsWith[c.check.Name] = f.Name })
 			return
 		}
+		if f := failsOtherRequirement[c.check.Name]; f != nil { // no run is in progress between rounds
+			s.recordResult(ctx, fmt.Sprintf("can fail    %-44s with %s, but only under another requirement", id, f.Name), func(card *Card) {
+				card.FailsWith[c.check.Name], card.FailsOnlyOthers = f.Name, append(card.FailsOnlyOthers, c.check.Name)
+			})
+			return
+		}
 		why := fmt.Sprintf("with any of the %d faults that reach it", len(c.faults))
 		for _, r := range slices.Concat(slow.Results, s.coverageRun().Results) {
-			if r.Check == c.check.Name {
+			if r.Check == c.check.Name && r.Verdict == check.NotApplicable {
+				s.recordResult(ctx, fmt.Sprintf("not tried   %-44s %s", id, r.Reason), func(card *Card) { card.NotApplicable = append(card.NotApplicable, r.Check) })
+				return
+			} else if r.Check == c.check.Name {
 				why += fmt.Sprintf("; without one: %s", strings.TrimSpace(string(r.Verdict)+" "+r.Reason))
 				break
 			}

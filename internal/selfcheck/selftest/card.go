@@ -17,20 +17,25 @@ type Card struct {
 	// NeverFailed lists the checks that no fault made fail. FailsWith maps each other check to a fault that did. Both are filled only with --complete.
 	NeverFailed []string          `json:"neverFailed"`
 	FailsWith   map[string]string `json:"failsWith,omitempty"`
-	WrongReach  []string          `json:"wrongReach,omitempty"`
-	NewEscapes  []string          `json:"newEscapes,omitempty"`
-	Trials      []Trial           `json:"trials,omitempty"`
-	Ablations   []Ablation        `json:"ablations,omitempty"`
-	Declared    []DeclaredValue   `json:"declared,omitempty"`
-	Caught      int               `json:"caught"`
-	Total       int               `json:"total"`
-	Table       catches.Table     `json:"-"`
+	// FailsOnlyOthers lists the checks of FailsWith that failed a requirement which their fault breaks, but never the one that they are filed under.
+	FailsOnlyOthers []string `json:"failsOnlyOthers,omitempty"`
+	// NotApplicable lists the checks that do not run on the reference, such as those for older Kubernetes releases.
+	NotApplicable []string        `json:"notApplicable,omitempty"`
+	WrongReach    []string        `json:"wrongReach,omitempty"`
+	NewEscapes    []string        `json:"newEscapes,omitempty"`
+	Trials        []Trial         `json:"trials,omitempty"`
+	Ablations     []Ablation      `json:"ablations,omitempty"`
+	Declared      []DeclaredValue `json:"declared,omitempty"`
+	Caught        int             `json:"caught"`
+	Total         int             `json:"total"`
+	Table         catches.Table   `json:"-"`
 }
 
 func (c *Card) sortAndCountResults(o *Options) {
 	slices.SortFunc(c.Faults, func(a, b Score) int { return strings.Compare(a.Name, b.Name) })
 	c.Total, c.Caught = len(o.Faults), len(filter(c.Faults, func(s Score) bool { return s.Problem == "" }))
 	slices.Sort(c.NeverFailed)
+	slices.Sort(c.FailsOnlyOthers)
 }
 
 // reuseCanFailResults copies the named checks' FailsWith and NeverFailed entries from an earlier scorecard, and returns the checks without an entry.
@@ -39,6 +44,9 @@ func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string
 		switch {
 		case earlier.FailsWith[name] != "":
 			c.FailsWith[name] = earlier.FailsWith[name]
+			if slices.Contains(earlier.FailsOnlyOthers, name) {
+				c.FailsOnlyOthers = append(c.FailsOnlyOthers, name)
+			}
 		case slices.Contains(earlier.NeverFailed, name):
 			c.NeverFailed = append(c.NeverFailed, name)
 		default:
@@ -75,9 +83,14 @@ func (c *Card) Summary() (text string, passed bool) {
 	add(len(filter(c.Ablations, func(a Ablation) bool { return a.Problem == "" })), len(c.Ablations), 100, "features isolated")
 	add(len(filter(c.Declared, func(v DeclaredValue) bool { return v.Problem == "" })), len(c.Declared), 100, "declared values keep a test")
 	add(len(c.FailsWith), len(c.FailsWith)+len(c.NeverFailed), 100, "checks fail with some fault")
-	for _, name := range c.NeverFailed {
-		text += "never seen to fail: " + spec.DefaultCheckNames().ID(name) + "\n"
+	list := func(what string, names []string) {
+		for _, name := range names {
+			text += what + ": " + spec.DefaultCheckNames().ID(name) + "\n"
+		}
 	}
+	list("fails only under another requirement", c.FailsOnlyOthers)
+	list("does not apply to the reference", c.NotApplicable)
+	list("never seen to fail", c.NeverFailed)
 	for _, line := range c.WrongReach {
 		text += line + "\n"
 	}

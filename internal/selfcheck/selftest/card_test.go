@@ -64,9 +64,9 @@ func TestTheSummaryNamesEveryCheckThatNeverFailed(t *testing.T) {
 
 func TestAResumedSelfTestKeepsTheChecksThatAreSettled(t *testing.T) {
 	card := Card{FailsWith: map[string]string{}}
-	earlier := Card{FailsWith: map[string]string{"a": "f", "of another shard": "f"}, NeverFailed: []string{"b"}}
+	earlier := Card{FailsWith: map[string]string{"a": "f", "of another shard": "f"}, FailsOnlyOthers: []string{"a"}, NeverFailed: []string{"b"}}
 	open := card.reuseCanFailResults(&earlier, []string{"a", "b", "c"})
-	if !slices.Equal(open, []string{"c"}) || len(card.FailsWith) != 1 || !slices.Equal(card.NeverFailed, []string{"b"}) {
+	if !slices.Equal(open, []string{"c"}) || len(card.FailsWith) != 1 || len(card.FailsOnlyOthers) != 1 || !slices.Equal(card.NeverFailed, []string{"b"}) {
 		t.Errorf("open %q, card %+v", open, card)
 	}
 }
