@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Slots is the number of scenarios that one Environment can hold at a time. Each gets a slot number, from which its names and ports are derived.
+// Slots is the number of scenarios that one Environment can hold at a time. A scenario's names and ports are derived from its slot number.
 const Slots = 3000
 
 // Applier writes one scenario's objects to an Environment's cluster. It is not safe for concurrent use, but separate instances are independent.
@@ -57,8 +57,8 @@ func (e *Environment) Place(slot int, s Scenario) *Applier {
 // Stored returns the existing Services as the API server returned them, keyed by ID. The caller must not modify them.
 func (p *Applier) Stored() map[int]*corev1.Service { return p.storedServices }
 
-// Apply moves the cluster to the state at index. If the server rejects a Service or one of its EndpointSlices, Apply
-// continues, and returns that error under the Service's ID. Any other error stops it.
+// Apply moves the cluster to the state at index. If the API server rejects a Service or one of its EndpointSlices with a status below 500, Apply
+// continues, and returns that error in rejected under the Service's ID. Apply stops at any other error.
 func (p *Applier) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
 	p.formerServices = maps.Clone(p.storedServices)
 	previous := p.state
@@ -169,8 +169,8 @@ func shellComments(events []string) (lines []string) {
 	return lines
 }
 
-// Rehearse walks through the states of s with the object names, ports and addresses that p uses, but sends nothing. The three callbacks are called
-// for each API request, for each node change or idle period, and after each state.
+// Rehearse is a dry run of s with the object names, ports and addresses that p uses. It calls write for each API request that would be sent,
+// event with a description of each node change or idle period, and done after each state.
 func (p *Applier) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
 	twin.nodePorts, twin.freeClusterIPs, twin.firstIngressIPs = maps.Clone(p.nodePorts), p.freeClusterIPs, p.firstIngressIPs
@@ -308,7 +308,7 @@ func (p *Applier) putService(id int, svc *corev1.Service, do func(Write) error) 
 	return createOrPatch(p.writtenServices, id, svc, true, do)
 }
 
-// createOrPatch creates the object, or patches it if the map holds an earlier version. It sends nothing if the object is unchanged.
+// createOrPatch creates the object, or patches it if written[id] holds an earlier version. Nothing is sent for an unchanged object.
 func createOrPatch[T metav1.Object](written map[int]T, id int, object T, status bool, do func(Write) error) error {
 	r := Write{id: id, Object: object, Status: status}
 	if old, exists := written[id]; exists {
@@ -377,7 +377,7 @@ func (p *Applier) recordStored(id int, sent, stored *corev1.Service) {
 	p.storedServices[id] = stored
 }
 
-// inheritedServiceID returns the ID of the earlier Service whose cluster IPs and node ports the Service created by r takes over, or nil.
+// inheritedServiceID returns the ID of the Service whose cluster IPs and node ports are reused, if r creates a Service with Inherits set, or else nil.
 func (p *Applier) inheritedServiceID(r Write) *int {
 	if _, ok := r.Object.(*corev1.Service); !ok || r.Remove || r.Patch != nil {
 		return nil

@@ -14,7 +14,7 @@ import (
 type Environment struct {
 	API       apiclient.Interface
 	Namespace string
-	// ServiceName and SliceName, if set, override the generated object names. These are not unique to a scenario, so only one can exist at a time.
+	// ServiceName and SliceName, if set, override the generated object names. All scenarios then use the same names, so they must run one at a time.
 	ServiceName, SliceName func(id int) string
 	// MaxServiceName, if set, returns the maximum safe length of the name of a Service with the given port name. It applies to Service.LongName.
 	MaxServiceName func(namespace, port string) int
@@ -35,7 +35,7 @@ type Environment struct {
 	FreeNodePort func() int32
 	// FreeClusterIPs returns unallocated cluster IPs. A Service with Address n requests the nth of them, counting from 1.
 	FreeClusterIPs func() []netip.Addr
-	// Node changes the ChangingNode and restarts its proxy. It is nil until ControlNode is called.
+	// Node controls the one node that scenarios can change (ChangingNode), and that node's proxy. It is nil until ControlNode is called.
 	Node *NodeControl
 
 	// LoadBalancerClass and LoadBalancerAnnotations are set on Provisioned Services.

@@ -52,9 +52,9 @@ type NodeControl struct {
 	isUntouched bool
 }
 
-// ControlNode sets e.Node, so that scenarios can change the ChangingNode, which must be a node that the check added. The node is not modified until
-// the first Apply, because some proxies must be ready before pods can start. If the parameter addresses is true, that Apply also removes the node's
-// secondary addresses, so that a scenario can add them.
+// ControlNode sets e.Node, so that scenarios can change the ChangingNode, which must be a node that the calling check added to the cluster. The node is
+// not modified until the first NodeControl.Apply, because some proxies must be ready before pods can start. If the parameter addresses is true, that
+// first call also removes the node's secondary addresses, so that a scenario can add them.
 func (e *Environment) ControlNode(ctx context.Context, owner candidate.NodeOwner, addresses bool) error {
 	object, err := e.API.CoreV1().Nodes().Get(ctx, e.Nodes[ChangingNode].Name, metav1.GetOptions{})
 	if err != nil {

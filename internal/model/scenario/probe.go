@@ -99,7 +99,7 @@ func (p Probe) String() string {
 	return fmt.Sprintf("from %s to %s of Service %d, port %d (IPv%d)", from, to, p.Service, p.Port, p.Family)
 }
 
-// Probe resolves a scenario probe to a real client and destination. It returns false if the address does not exist, or the client's node has left.
+// Probe resolves a scenario probe to a real client and destination. It returns false if the address does not exist or the client's node is Absent.
 func (p *Applier) Probe(probe Probe) (candidate.Probe, bool) {
 	svc := p.storedServices[probe.Service]
 	if probe.Former {

@@ -29,11 +29,11 @@ const (
 	maxUnnumberedPorts = 2
 )
 
-// ShortTimeout is a session affinity timeout, in seconds, that may expire during a scenario. Other timeouts are expected to outlast it.
+// ShortTimeout is a session affinity timeout, in seconds, that may expire during a scenario. Other timeouts normally outlast the scenario.
 const ShortTimeout = 1
 
-// Backend pods listen on both of these ports, for TCP and UDP. Host-network backends listen only on Environment.HostPort, which scenarios refer to as
-// BackendPort. SecondBackendPort is the highest valid port number.
+// Backend pods listen on BackendPort and, if a scenario needs it, on SecondBackendPort (the highest valid port number), for TCP and UDP.
+// Host-network backends listen only on Environment.HostPort, which scenarios refer to as BackendPort.
 const (
 	BackendPort       = 8080
 	SecondBackendPort = 65535
@@ -52,7 +52,7 @@ type State struct {
 	Questions []Question `json:"questions,omitempty"`
 	// Pods holds the state of each backend pod, indexed by backend number. Only hand-written scenarios with explicit expected results may set this field.
 	Pods [AllPods]PodState `json:"pods,omitzero"`
-	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
+	// Node is the state of the one node that scenarios can change (ChangingNode). To use this field, call Environment.ControlNode first.
 	Node Node `json:"node,omitzero"`
 	// IdleSeconds is how long to wait after the previous state before applying this one.
 	IdleSeconds int `json:"idleSeconds,omitempty"`
@@ -119,7 +119,7 @@ type Service struct {
 	// InternalLocal and ExternalLocal set the traffic policies to Local.
 	InternalLocal bool `json:"internalLocal,omitempty"`
 	ExternalLocal bool `json:"externalLocal,omitempty"`
-	// Leftovers sets externalName and loadBalancerIP, which have no effect on the types ClusterIP and NodePort.
+	// Leftovers sets externalName and loadBalancerIP, as if left over from another type. They have no effect on the types ClusterIP and NodePort.
 	Leftovers bool `json:"leftovers,omitempty"`
 	// Affinity sets sessionAffinity to ClientIP. AffinityTimeout is in seconds, and must outlast the scenario unless the check tests expiry.
 	AffinityTimeout int32  `json:"affinityTimeout,omitempty"`
@@ -136,7 +136,7 @@ type Service struct {
 	Ingress     []Ingress `json:"ingress,omitempty"`
 	// HostnameIngress appends a status.loadBalancer.ingress entry that has a hostname but no IP.
 	HostnameIngress bool `json:"hostnameIngress,omitempty"`
-	// Requests is the ID of another Provisioned Service. loadBalancerIP is set to the first load balancer IP that that Service was given.
+	// Requests is the ID of another Provisioned Service. This Service sets loadBalancerIP to the first load balancer IP that the other was given.
 	Requests *int `json:"requests,omitempty"`
 	// SingleAddressPool takes the address of a Provisioned Service from a pool with a single address.
 	SingleAddressPool bool `json:"singleAddressPool,omitempty"`
@@ -158,14 +158,14 @@ type Port struct {
 	Target int32 `json:"target,omitempty"`
 	// TargetByName sets targetPort to the name of the container port (see PortName) instead of its number.
 	TargetByName bool `json:"targetByName,omitempty"`
-	// NodePort requests a specific node port if it is not 0. Equal values stand for the same port.
+	// NodePort, if not 0, is a placeholder for a free node port to request. Equal values in one scenario stand for the same port.
 	NodePort    int    `json:"nodePort,omitempty"`
 	AppProtocol string `json:"appProtocol,omitempty"`
 	// SameAsNodePort uses the requested node port in place of Number.
 	SameAsNodePort bool `json:"sameAsNodePort,omitempty"`
 }
 
-// Padding is repeated at the start of a port name to make it longer. Shrink removes it.
+// Padding is repeated at the start of a port name to lengthen the name. Shrink removes the padding.
 const Padding = "x"
 
 // PortName returns the name of the backend pods' container port with the given protocol and number.
@@ -185,7 +185,7 @@ const (
 	FrontHalf   Selector = "front"
 	BackHalf    Selector = "back"
 	HostNetwork Selector = "host"
-	// OnePod has several labels, like the selector of a Service for one member of a StatefulSet.
+	// OnePod matches only backend 0, by several labels, like the selector of a Service for one member of a StatefulSet.
 	OnePod Selector = "pod"
 	// TwoLabels matches the same pods as FrontHalf, but by two labels, like the selectors of most Helm charts.
 	TwoLabels Selector = "two-labels"

@@ -77,7 +77,7 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 // An edit returns a simpler version of a scenario, either as a Scenario or as decoded JSON.
 type edit func(Scenario) any
 
-// simplifyingEdits are the edits for properties that cannot be simplified by clearing a field, because their simplest value is not the zero value.
+// simplifyingEdits make the simplifications that clearing a field cannot make, such as changing UDP to TCP, or a dual-stack Service to single-stack.
 var simplifyingEdits = []edit{
 	inEveryState(func(s *State) {
 		for _, v := range s.Services {
@@ -288,8 +288,8 @@ func toJSONTree(s Scenario) (root map[string]any) {
 	return root
 }
 
-// Focus returns the states up to and including index, with every probe and DNS query removed except test, which is a Probe or a Question. Earlier
-// states keep test too, because the outcome can depend on earlier traffic. For the same reason, they keep the probes that may have used the same
+// Focus returns the states up to and including index, keeping only the Probe or Question that is passed as the parameter test. It is kept in earlier
+// states too, because its outcome can depend on earlier traffic. For the same reason, earlier states keep the probes that may have used the same
 // source port or started the same affinity session.
 func (s Scenario) Focus(index int, test any) Scenario {
 	s = Clone(Scenario{States: s.States[:index+1]})

@@ -63,8 +63,8 @@ func Trigger(s Scenario, passing []Scenario) (needed []string) {
 	return slices.Compact(needed)
 }
 
-// WithoutTrigger takes the settings that trigger a failure (see Traits). For each, it returns the variant of s that lacks that setting and keeps as many
-// others as possible. It returns nil if s does not have every setting in trigger, or if the callback admit rejects every such variant.
+// WithoutTrigger returns, for each setting in trigger (such as "port.number=80"; see Traits), the variant of s that loses that setting and the fewest
+// other settings. Only variants that the callback admit accepts are considered. It returns nil if s lacks any setting in trigger.
 func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Scenario) bool) (variants []Scenario) {
 	traits := Traits(s)
 	if len(subtractTraits(trigger, traits)) > 0 {
@@ -78,7 +78,7 @@ func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Sc
 		}
 		lost := subtractTraits(traits, Traits(smaller))
 		for _, trait := range lost {
-			// Among equally close variants keep the first, which is the one that changes every state.
+			// On a tie, keep the earlier variant: edits that remove a setting from all states come before edits that remove it from a single state.
 			if fewest, found := losses[trait]; !found || len(lost) < fewest {
 				closest[trait], losses[trait] = smaller, len(lost)
 			}

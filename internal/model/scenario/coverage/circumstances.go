@@ -60,7 +60,7 @@ type ruleDimension struct {
 	values    []ruleDimensionValue
 }
 
-// updateDimension returns a yes/no dimension: whether a field is updated from the value was to the value is while the traffic rule under test applies.
+// updateDimension returns a yes/no dimension: whether a field is updated (from "was" to "is") while the Rule under test, such as session affinity, is on.
 // If several such dimensions are "yes", one request makes all their updates.
 func updateDimension(dimension, was, is string, prerequisites ...string) ruleDimension {
 	updated := ruleDimensionValue{name: "yes", updatedFrom: dimension + "=" + was, prerequisites: append(nameList(otherFieldsUpdated, dimension+"="+is), prerequisites...)}

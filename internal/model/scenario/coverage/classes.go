@@ -30,7 +30,7 @@ type Class struct {
 // and at the end, with no other change that could hide a missed update. Finally all entries are replaced.
 var listContentsByState = [][]int{{0, 2}, {0, 1, 3, 2}, {2}, {2, 0, 3, 1}, {2}, {3, 1, 0, 2}, {3, 2}, {1}}
 
-// In some lists, such as source ranges, only two entries affect traffic, and these are their numbers. Every step of listContentsByState adds or removes
+// These entries of listContentsByState get the values that affect traffic, such as the source ranges that allow a client. Every step adds or removes
 // toggledEntry, and only the last step removes lastingEntry.
 const toggledEntry, lastingEntry = 1, 2
 
@@ -49,7 +49,7 @@ var ExternalIPLists = []Class{
 	{"spec.externalIPs", requirements(spec.ProxyExternalIPReachable), listStates(func(d *draft, entries []int) { d.External = entries }), scenario.ToExternal},
 }
 
-// Lists test each list field with one, two and four entries, over both TCP and UDP.
+// Lists test the list fields other than spec.externalIPs with one, two and four entries, over both TCP and UDP.
 var Lists = []Class{
 	{"status.loadBalancer.ingress", requirements(spec.ProxyLoadBalancerReachable), listStates(func(d *draft, entries []int) {
 		d.Type = corev1.ServiceTypeLoadBalancer

@@ -1,5 +1,5 @@
 // Package coverage describes the inputs of a service proxy as dimensions with classes of values, and plans scenarios
-// that cover every update of a dimension and every pair of values. Start at Dimensions and Plan; Planner covers the traffic rules.
+// that cover every update of a dimension and every pair of values. Start at Dimensions and Plan, or at Planner for session affinity and traffic policies.
 package coverage
 
 import (
@@ -39,13 +39,13 @@ type dimensionValue struct {
 	// fallback names the value to use instead if the implementation does not support this one. Empty means the default.
 	fallback string
 	validIf  func(*draft) bool
-	// mistakenFor names the value whose behavior a proxy would show if it mishandled this value. Empty means the default.
+	// mistakenFor names the value that a faulty proxy would treat this value as, such as "false" for an unset ready condition. Empty means the default.
 	mistakenFor string
 	// isNeutral means that the value must not change how traffic is routed, so any probe that expects a response tests it.
 	isNeutral bool
 	// updatesOnly excludes the value from the pairwise scenarios, and createOnly excludes it from the update scenarios.
 	updatesOnly, createOnly bool
-	// resemblesPreviousValue means that the value is like its predecessor in the list, so updates from and to the default are tested only for the latter.
+	// resemblesPreviousValue skips this value's updates from and to the default, because the previous value in the list tests the same thing.
 	resemblesPreviousValue bool
 	// isCostly means that the value needs extra pods or objects, so the three-way combinations and other dimensions' update scenarios omit the value.
 	isCostly bool

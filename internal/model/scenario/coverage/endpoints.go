@@ -35,7 +35,7 @@ var endpointRoutings = []struct {
 }
 
 // ConditionsWithHints returns a scenario for each supported combination of endpoint conditions and topology hints, and the total number of
-// combinations. Pairwise coverage misses these, because no single probe depends on both values. Both protocols and IP families are probed.
+// combinations. The pairwise scenarios miss these, because no single probe depends on both values. TCP and UDP are probed in each supported IP family.
 func ConditionsWithHints(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, total int) {
 	for _, state := range endpointStates {
 		for _, routing := range endpointRoutings {

@@ -27,7 +27,7 @@ var dimensionOfField = map[string]string{
 	"EndpointSlice.endpoints.conditions.serving":  "endpoints.conditions.serving",
 }
 
-// handWrittenCheckFields maps each field that generated scenarios cannot test to the requirement whose hand-written checks cover it.
+// handWrittenCheckFields maps fields that are not among Dimensions to the requirement whose dedicated checks cover them.
 var handWrittenCheckFields = map[string]spec.ID{
 	"Service.metadata.namespace":                                 spec.ProxyClusterIPAcrossNamespaces,
 	"Service.metadata.deletionTimestamp":                         spec.ProxyFinalizerKeepsTraffic,
@@ -44,7 +44,7 @@ var handWrittenCheckFields = map[string]spec.ID{
 	"Node.status.allocatable":                                    spec.ProxyTopologyModeAuto,
 }
 
-// excludedFields lists the fields that no scenario varies, grouped by reason. A leading * matches every kind of object.
+// excludedFields lists the fields that need not be among Dimensions, grouped by reason. A leading * matches every kind of object.
 var excludedFields = map[string][]string{
 	"it identifies the object, or the API server maintains it": {
 		"*.kind", "*.apiVersion", "*.metadata.generateName", "*.metadata.selfLink", "*.metadata.uid", "*.metadata.resourceVersion", "*.metadata.generation",

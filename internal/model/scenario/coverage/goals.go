@@ -11,14 +11,14 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// plannedCluster is the cluster that the plan assumes. A check recomputes the expected outcomes for the real cluster.
+// plannedCluster is the cluster for which plan.txt is generated. A check recomputes the expected outcomes for the real cluster.
 var plannedCluster = oracle.Cluster{Zones: [scenario.Nodes]string{"a", "a", "b"}, NodelessEndpoints: "remote", UDPFlows: "follow"}
 
 // A coverageGoal is a combination of up to three features that some probe should cover, padded with 0. A feature is a number that stands for a
 // dimension's value (such as spec.type=NodePort), a property of a probe (such as its protocol), or an effect of an update (the constants below).
 type coverageGoal [3]uint8
 
-// These number the effects that an update can have on traffic. The plan covers each of the first three for every tested change of a field's value.
+// These are the effects that an update can have on traffic. Each of the first three is a separate goal for each change of value that causes it.
 const (
 	backendStarts   = 1 + iota // a backend starts to get traffic
 	backendStops               // a backend stops getting traffic
@@ -65,7 +65,7 @@ type probeOption struct {
 	goals []coverageGoal
 }
 
-// possibleProbes lists every possible probe of the state's first Service. If flows is true, that includes UDP sockets kept open across states.
+// possibleProbes lists the probes to choose from for the state's first Service. If flows is true, they include UDP sockets kept open across states.
 func possibleProbes(state *scenario.State, flows bool) (all []scenario.Probe) {
 	v := &state.Services[0]
 	for _, from := range clientKinds {
@@ -83,7 +83,7 @@ func possibleProbes(state *scenario.State, flows bool) (all []scenario.Probe) {
 						continue
 					}
 				}
-				// Skip hairpin probes if an endpoint has a wrong nodeName. kube-proxy's nftables mode is known to fail them, and another check covers that.
+				// Skip hairpin probes if a nodeName is wrong or unset. kube-proxy's nftables mode is known to fail them, and another check covers that.
 				if from == scenario.FromBackend && slices.ContainsFunc(state.Slices, hasWrongNodeName) {
 					continue
 				}
@@ -117,10 +117,10 @@ func socketVariants(v *scenario.Service, p scenario.Probe, flows bool) []scenari
 	return all[:2]
 }
 
-// combinationProbeOptions returns the probes that row r could send, each with the coverage goals that it would meet. A goal is a combination of 2 or 3
-// (strength) of the row's dimension values and the probe's properties. A dimension value counts only if a proxy that mishandled it would give the probe
-// another outcome. A neutral value, which must not affect routing, counts if the probe expects a response. Every triple must contain at least two
-// values that affect the outcome.
+// combinationProbeOptions returns the probes that row r could send, each with the coverage goals that it would meet. A goal is a pair (strength 2) or a
+// triple (strength 3) of the row's dimension values and the probe's properties, such as {sessionAffinity=ClientIP, UDP}. A dimension value counts only if
+// mishandling it would change the probe's outcome. A neutral value, which must not affect routing, counts if the probe expects a response. Every triple
+// must contain at least two values that affect the outcome.
 func combinationProbeOptions(r *Row, strength int) (options []probeOption) {
 	d, _ := r.values.draft(nil)
 	state := d.buildState(d.IPFamilies())

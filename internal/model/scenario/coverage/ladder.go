@@ -14,8 +14,8 @@ var (
 // overflowingTimeout is the shortest affinity timeout, in seconds, that does not fit in 16 bits.
 const overflowingTimeout = 1 << 16
 
-// sessionsPerTimeout is the number of affinity sessions for each timeout and kind of address. It must be large, because a session with the longest of
-// shortTimeouts expires only once in a run. 18 of the 24 then pick again among six backends, and all keep their backend by chance with probability 1e-14.
+// sessionsPerTimeout is the number of affinity sessions per timeout and kind of address. It is large because the longest of shortTimeouts expires only once
+// in a run. Three in four sessions (18) are left to expire, and the chance that all pick the same one of six backends as before is 1e-14.
 const sessionsPerTimeout = 24
 
 // Ladder returns scenarios that test a series of commonly used session affinity timeouts, on every kind of Service address.

@@ -24,7 +24,7 @@ const (
 	Replace
 	// ReplaceInPlace is like Replace, but the new Service requests the old cluster IPs and node ports.
 	ReplaceInPlace
-	// HandOver is like Replace, but another Service takes over the old addresses and one of the backends.
+	// HandOver is like Replace, but also creates another Service with the same ports and, if Lifecycle.Inherit is set, the old Service's addresses.
 	HandOver
 	// MoveFlows replaces all endpoints while clients keep UDP sockets open.
 	MoveFlows
@@ -45,8 +45,8 @@ type Lifecycle struct {
 	Inherit bool
 }
 
-// Epilogue returns the final steps, such as a deletion, to append to r, the group's row at index. Rows run in batches that wait together after each
-// step, so the longest list sets the run time. In an Update group, only the first batch therefore gets more than a Delete, with steps that vary by row.
+// Epilogue returns the steps, such as a deletion, to append to the scenario of r, the group's row at index. Rows run in batches, and a batch takes as long
+// as its longest scenario. To save time, only the first batch (GroupSize rows) of an Update group gets more than a Delete, with steps that vary by row.
 func (g *Group) Epilogue(index int, r *Row) []Step {
 	switch d, _ := r.values.draft(nil); {
 	case d.Mirrored: // never recreate: the controller may delete the old Service's Endpoints late, even after they are rewritten
@@ -75,7 +75,7 @@ func (r *Row) isReversible() bool {
 	return true
 }
 
-// Extend returns s with one more state for each step. It stops at the first step whose effect no probe could observe.
+// Extend returns s with one more state for each step. It stops at a step that no probe could observe, but skips such a MoveFlows and keeps such a Revert.
 // Consecutive variant numbers select different clients, nodes, protocols and orders of deletion.
 func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scenario.Scenario {
 	s = scenario.Clone(s)
@@ -186,8 +186,8 @@ func (l *Lifecycle) stateAfterRevert(s scenario.Scenario) scenario.State {
 	return *next
 }
 
-// stateAfterDelete returns a state without Service 0, and adds probes to the previous state to show that each address worked before. Most variants
-// keep the EndpointSlices, because without endpoints even a proxy that missed the deletion forwards nothing.
+// stateAfterDelete returns a state without Service 0, and adds probes to the previous state to show that each address worked before. The EndpointSlices
+// stay if keepSlices is true, and else in half of the variants, because without endpoints even a proxy that missed the deletion forwards nothing.
 func (l *Lifecycle) stateAfterDelete(s scenario.Scenario, variant int, keepSlices bool) scenario.State {
 	before := lastState(s)
 	next := cloneObjects(before)
@@ -227,7 +227,7 @@ func (l *Lifecycle) stateAfterReplace(s scenario.Scenario, variant int, step Ste
 	return next
 }
 
-// addSuccessor adds a plain Service that takes over the ports of Service 0 in the next state. One client connects to both from the same source port.
+// addSuccessor adds to next a Service with the ports of Service 0. If it also inherits the cluster IP, one TCP client reuses its source port for both.
 func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 	old := before.Service(0)
 	d := draft{Service: scenario.Service{ID: successorID, Families: old.Families}, sliceServiceID: successorID, pods: []int{variant % scenario.Nodes}, node0Endpoint: readyEndpoint()}

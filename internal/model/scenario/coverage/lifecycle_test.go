@@ -21,7 +21,7 @@ func checkScenarioParses(t *testing.T, name string, s scenario.Scenario) {
 	}
 }
 
-// blamedRequirements returns the requirements that would be reported as violated if backend 5 answered every probe in the Epilogue states of s.
+// blamedRequirements returns the requirements that would be reported if a wrong pod (backend 5) answered every probe in the Epilogue states of s.
 func blamedRequirements(t *testing.T, s scenario.Scenario) (ids []spec.ID) {
 	t.Helper()
 	for i, state := range s.States {
@@ -107,7 +107,7 @@ func TestNoAddressIsRequestedUnlessThatIsAllowed(t *testing.T) {
 	}
 }
 
-// A proxy can lose track of rules in an update. That shows only if the Service is deleted while its endpoints remain.
+// An update can make a proxy lose track of its forwarding rules. The leaked rules show only if the Service is then deleted while its endpoints remain.
 func TestEveryUpdatedServiceThatAnswersIsDeleted(t *testing.T) {
 	for _, g := range Plan() {
 		for i, r := range rowsOf(t, &g) {

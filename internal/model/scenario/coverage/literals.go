@@ -25,7 +25,7 @@ var portNameVariants = []func(string) string{
 	},
 }
 
-// withRotatedPortNumberAndNames returns a copy of s in which Service 0 has the port number and port names that serial, the scenario's position in the plan, selects.
+// withRotatedPortNumberAndNames returns a copy of s with other port numbers and names for Service 0, selected by serial, the row's position in plan.txt.
 // No expected outcome depends on them. A provisioned load balancer keeps its port number, because some implementations open that port on the nodes.
 func withRotatedPortNumberAndNames(s scenario.Scenario, serial int) scenario.Scenario {
 	s = scenario.Clone(s)

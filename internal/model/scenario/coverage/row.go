@@ -57,7 +57,7 @@ func readyEndpoint() scenario.Endpoint {
 	return scenario.Endpoint{Ready: new(true), Serving: new(true), Terminating: new(false)}
 }
 
-// draft builds a draft from a's values. It also returns the assignment minus the values that are invalid or filtered out.
+// draft applies a's values to a default Service, and returns those applied. If keep rejects a value, its fallback is tried. Invalid values are skipped.
 func (a chosenValues) draft(keep func(*dimensionValue) bool) (*draft, chosenValues) {
 	d := &draft{
 		Service: scenario.Service{Families: "4", Ports: []scenario.Port{
@@ -230,7 +230,7 @@ func (r *Row) Needs() (ids []spec.ID) {
 	return ids
 }
 
-// PlainIn returns a scenario with one plain Service, probed from every node in each of the given IP families. Once that Service works, the proxies
+// PlainIn returns a scenario with one default Service, probed from every node in the given IP families, such as "46". Once that Service works, the proxies
 // have also seen all objects written before it. If the parameter late is true, the scenario starts with an empty state.
 func PlainIn(families string, late bool) scenario.Scenario {
 	d, _ := chosenValues{}.draft(nil)

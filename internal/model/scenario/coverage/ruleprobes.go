@@ -40,8 +40,8 @@ func newProbe(from scenario.From, node int, to scenario.To, entry, port, family 
 	return scenario.Probe{From: from, Node: node, To: to, At: entry, Port: port, Family: family}
 }
 
-// chooseRuleProbes picks probes that show each of the rule's effects on every port, address, IP family, kind of client and socket, and number of
-// backends. It compares the states with and without the rule. Each unaffected path gets one probe, to show that the rule does not apply to it.
+// chooseRuleProbes picks probes whose outcome differs with the rule on and off, to show each effect on every port, address, IP family, kind of client and
+// socket, and number of backends. It also probes paths that the rule must not affect, such as pod to cluster IP under externalTrafficPolicy: Local.
 func (p *Planner) chooseRuleProbes(on, off *scenario.State, random *rand.Rand) (chosen []scenario.Probe) {
 	v := on.Service(0)
 	type aspect struct {

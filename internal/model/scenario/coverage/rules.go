@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Rule is a traffic rule, such as session affinity. A Planner tests each of its effects with every Service property under which the effect can occur.
+// Rule is a Service setting that changes routing, such as session affinity. A Planner tests it with each Service type, IP family, protocol and so on.
 type Rule struct {
 	// enablingValue is the "dimension=value" that turns the rule on. The default value of that dimension turns it off.
 	enablingValue string
@@ -19,7 +19,7 @@ type Rule struct {
 	needsIdleSessions bool
 }
 
-// effect is an outcome, on one kind of Service address, that a proxy produces only if it implements the rule.
+// effect is an outcome, on one kind of Service address, that shows that a proxy implements a Rule, such as dropped traffic under a Local policy.
 type effect struct {
 	name    string
 	to      scenario.To
@@ -52,7 +52,7 @@ var (
 	}}
 )
 
-// effectSet has a bit for each effect of a rule.
+// effectSet is a bit set of indexes into Rule.effects.
 type effectSet uint
 
 // Planner plans the scenarios of a rule for one implementation and cluster. The result does not depend on the seed of the run.
@@ -226,7 +226,7 @@ func (p *Planner) buildRuleStates(s serviceConfig) (before, on, off scenario.Sta
 	return before, on, off, ok
 }
 
-// observableEffects returns the rule's effects that can be observed on every port of a Service with configuration s.
+// observableEffects returns the rule's effects that probes can observe on a Service with configuration s.
 func (p *Planner) observableEffects(s serviceConfig) (set effectSet) {
 	_, on, off, ok := p.buildRuleStates(s)
 	if !ok {
@@ -279,8 +279,8 @@ func (l *Lifecycle) requiredOutcome(state *scenario.State, probe scenario.Probe)
 	return out, ok && (out.Premise == "" || spec.Default().Get(out.Premise).Level == spec.Must) && l.CanSend(probe, &out)
 }
 
-// buildScenario first brings a Service to configuration s, by the create or update that its "history" dimension names. For AffinityRule, it then creates
-// another Service and changes the endpoints as in a rollout. It ends by turning the rule off, by updating or recreating the Service.
+// buildScenario brings a Service to configuration s, by the create or update that its "history" dimension names. TimeoutRule needs no more. AffinityRule
+// then gets a rollout, in some scenarios after another Service is created. The last state turns the rule off, by updating or recreating the Service.
 func (p *Planner) buildScenario(s serviceConfig, serial int) scenario.Scenario {
 	before, on, off, _ := p.buildRuleStates(s)
 	v := on.Service(0)

@@ -45,7 +45,7 @@ func (p *Planner) probedEffects(s serviceConfig, state *scenario.State) (set eff
 	return set
 }
 
-// If random Services show that an effect of a rule is possible under a circumstance, the plan must probe that effect under that circumstance.
+// If random Services show that a rule can have an effect with a dimension value, such as spec.type=NodePort, the plan must probe that combination.
 func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 	for _, rule := range allRules {
 		p, tested, probes := plannerOf(rule, false), map[valueIndex]effectSet{}, 0

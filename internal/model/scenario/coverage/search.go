@@ -99,7 +99,7 @@ func combinationSearch(kind Kind) *coveringSearch {
 	return s
 }
 
-// transitions lists the dimension's updates as {from, to} value numbers: each value is set, cleared, and changed to the next value.
+// transitions lists the dimension's updates as {from, to} value numbers. Unless a flag excludes it, a value is set, cleared, and changed to the next.
 func (d *Dimension) transitions() (all [][2]uint8) {
 	var values []uint8
 	for i, v := range d.values {

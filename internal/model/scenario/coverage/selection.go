@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// localRolloutConditions lists the successive conditions of backends 0 and 3, which are on node 0 and shut down one after the other. Each state in which
+// localRolloutConditions lists the successive conditions of backends 0 and 3, which are both on node 0, during a rollout. Each state in which
 // neither backend is ready is followed by a state in which backend 3 is ready. The backend on the other node stays ready.
 var localRolloutConditions = []map[int]scenario.Endpoint{
 	{0: readyEndpoint(), 3: drainingEndpoint},
@@ -18,7 +18,7 @@ var localRolloutConditions = []map[int]scenario.Endpoint{
 }
 
 // endpointSelectionScenarios tests every combination of the settings by which a proxy selects endpoints: a node port, and the two traffic policies.
-// Each scenario turns the rule's policy on, replaces the endpoints of one node, and turns the policy off again.
+// Each scenario turns the rule's policy on, takes the endpoints on node 0 through localRolloutConditions, and turns the policy off again.
 func (p *Planner) endpointSelectionScenarios() (all []scenario.Scenario) {
 	if p.Rule != InternalLocalRule && p.Rule != ExternalLocalRule {
 		return nil

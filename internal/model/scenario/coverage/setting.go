@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// valueIndex identifies one value of one dimension, such as spec.type=NodePort, by its indexes in the table of dimensions that traffic rules are tested across.
+// valueIndex identifies one value of one dimension, such as spec.type=NodePort, by its indexes in ruleDimensions.
 type valueIndex struct{ dimension, value int }
 
 func (c valueIndex) definition() *ruleDimensionValue {

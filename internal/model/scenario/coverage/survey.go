@@ -43,7 +43,7 @@ var loadSurvey = sync.OnceValue(func() (all []surveyedService) {
 	return all
 })
 
-// propertyPairs returns all pairs of the Service's properties, such as "type=NodePort", including each with itself. Port counts are capped at 3.
+// propertyPairs returns all pairs of the Service's properties, such as {"ports=2", "type=NodePort"}, and each paired with itself. "ports=3" means 3 or more.
 func (s *surveyedService) propertyPairs() (all [][2]string) {
 	classes := []string{"type=" + string(s.Type), fmt.Sprint("ports=", min(s.Ports, 3)), fmt.Sprint("protocols=", s.Protocols), "selector=" + s.Selector}
 	for _, kind := range s.TargetPorts {

@@ -14,7 +14,7 @@ type World struct {
 	*coverage.Lifecycle
 	// Supports reports whether the implementation supports all the given requirements, so that scenarios may rely on them.
 	Supports func(...spec.ID) bool
-	// Machines means that the scenario.ChangingNode can leave, join, and gain an address.
+	// Machines means that the suite can remove a node (scenario.ChangingNode) from the cluster, add it back, and give it a second address.
 	Machines bool
 }
 
@@ -33,8 +33,8 @@ var (
 	destinationKinds = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress}
 )
 
-// withProbes returns the scenario with probes from the given nodes. Each state probes every address of every Service, and the addresses that a
-// Service has just released. The variant number selects which probes use UDP.
+// withProbes returns the scenario with probes from the given nodes. Each state probes each kind of address of each Service, and the addresses that a
+// Service has just released, as far as isWorthSending allows. The variant number rotates which Service port (TCP or UDP) each probe uses.
 func (b *builder) withProbes(variant int, nodes ...int) scenario.Scenario {
 	for index := range b.States {
 		state := &b.States[index]
@@ -52,7 +52,7 @@ func (b *builder) withProbes(variant int, nodes ...int) scenario.Scenario {
 	return b.Scenario
 }
 
-// probeFormerAddresses probes the addresses that must stop responding in States[index]. Each such probe waits for a timeout, so it adds one per kind.
+// probeFormerAddresses probes addresses that must stop responding in States[index]: one per Service and kind of address, as each probe awaits a timeout.
 func (b *builder) probeFormerAddresses(index, variant int, nodes []int) {
 	state := &b.States[index]
 	for _, v := range b.States[index-1].Services {
@@ -109,8 +109,8 @@ func (b *builder) isWorthSending(index int, p scenario.Probe) bool {
 	return specified && (out.Backends == 0) == p.Former && b.CanSend(p, &out)
 }
 
-// proxyHasSeenZone reports whether the ChangingNode's zone has changed since its proxy last started. kube-proxy can miss the zone that a node has at
-// startup, and a separate check covers that.
+// proxyHasSeenZone reports whether the ChangingNode's zone label has changed since its proxy last started. Only then must the proxy know the zone:
+// kube-proxy can miss the zone that a node has at startup, and a separate check covers that case.
 func (b *builder) proxyHasSeenZone(index int) bool {
 	for ; index >= 0; index-- {
 		switch was, is := b.NodeBefore(index), b.States[index].Node; {

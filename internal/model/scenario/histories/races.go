@@ -12,8 +12,8 @@ import (
 // raceStepCount is the number of steps in each scenario from Races. In each step, two cluster IPs pass from deleted Services to new ones.
 const raceStepCount = 6
 
-// Races returns multi-step scenarios in which two cluster IPs keep passing from a deleted Service to a new one with another backend.
-// In each step, one of the new Services also has the name of a deleted one.
+// Races returns multi-step scenarios that provoke races in a proxy. Each step deletes two Services, and at once reuses their cluster IPs for new Services
+// with other backends. One of the new Services also reuses the name of a deleted Service.
 func (w *World) Races() (all []scenario.Scenario) {
 	for variant := range coverage.GroupSize {
 		at := func(address, round int) Setting {

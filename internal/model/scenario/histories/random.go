@@ -81,7 +81,7 @@ func externalAddressOf(v *scenario.Service) int {
 	return 0
 }
 
-// unusedNumber returns a random number in [first, last] that no Service in s uses, according to the getter. There must be such a number.
+// unusedNumber returns a random number in [first, last] that differs from of(v) for every Service v in s. It loops forever if there is none.
 func (g *generator) unusedNumber(s *scenario.State, first, last int, of func(*scenario.Service) int) int {
 	for {
 		if n := first + g.IntN(last-first+1); !slices.ContainsFunc(s.Services, func(v scenario.Service) bool { return of(&v) == n }) {
@@ -119,7 +119,7 @@ func (g *generator) changeBackends(d *Draft) {
 	withEndpoints(others[g.IntN(len(others))]...)(d)
 }
 
-// createMissingServices creates the Services that do not exist, with addresses that no other has.
+// createMissingServices creates a Service for each unused ID, with addresses that no other Service has.
 func (g *generator) createMissingServices(b *Builder) {
 	for id := range scenario.MaxServices {
 		if s := b.State(); s.Service(id) == nil {
@@ -188,7 +188,7 @@ func (g *generator) randomHistory(f exposure, events []Change) *builder {
 	return b
 }
 
-// dropRequestsForReleasedValues clears each request for a cluster IP or node port that may just have been released, so the API server picks one instead.
+// dropRequestsForReleasedValues lets the API server pick the values that may just have been released: all node ports, and recreated Services' cluster IPs.
 func (b *builder) dropRequestsForReleasedValues() {
 	for index, state := range b.States {
 		for i := range state.Services {

@@ -38,8 +38,8 @@ func (e *failureEvidence) hasOtherService() bool {
 	})
 }
 
-// updatedRequirement returns the requirement for the field that the check updates, or "". If e.Plan is set, the scenarios test one traffic rule but vary
-// other fields too, so it returns "" unless the shrunk scenario still changes the rule's own field.
+// updatedRequirement returns the requirement for the field that the check updates, or "" if the scenario has no update. A check with e.Plan set tests one
+// setting, such as sessionAffinity, but updates other fields too, so the result is also "" unless the shrunk scenario still changes that setting.
 func (e *failureEvidence) updatedRequirement() spec.ID {
 	setting := func(v *scenario.Service) any {
 		return map[spec.ID]any{

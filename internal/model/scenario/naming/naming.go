@@ -12,11 +12,11 @@ import (
 
 // Check describes the check that sent the failed probe.
 type Check struct {
-	// History means that all Services of a scenario are under test. Plan means that the scenarios test one traffic rule (a coverage.Rule).
+	// History means that all Services of a scenario are under test. Plan means that the check tests one coverage.Rule, such as session affinity.
 	History, Plan bool
 	// Updated is the requirement for the traffic rule under test, or for the field that the scenarios update. It may be empty.
 	Updated spec.ID
-	// Plain is the requirement to report if a plain Service is unreachable.
+	// Plain is the requirement to report if even the control Service, which has default settings, is unreachable.
 	Plain spec.ID
 	// Subject, if set, is the check's own requirement. It is reported instead of a violated requirement that the implementation does not claim.
 	Subject spec.ID
@@ -30,7 +30,7 @@ type Observation struct {
 	Violated spec.ID
 	// Pinned means that the client may have had an affinity session with the answering pod before the endpoints changed.
 	Pinned bool
-	// StatusOverwritten means that something else removed the probed load balancer IP from the Service.
+	// StatusOverwritten means that another controller changed the load balancer IPs that the scenario wrote to the Service's status.
 	StatusOverwritten bool
 }
 
@@ -62,17 +62,17 @@ const (
 type Failure struct {
 	// Scenario is the failed scenario. The failed probe is the only probe of its last state.
 	Scenario scenario.Scenario
-	// Broken is the result of Check.Observe.
+	// Broken is the violated requirement, as Check.Observe returned it.
 	Broken    spec.ID
 	Reduction Reduction
-	// Unanswered means that no backend answered. Control means that the Service is a plain one, used as a control.
+	// Unanswered means that no backend answered. Control means that the probed Service has default settings, and runs only as a baseline.
 	Unanswered, Control bool
-	// Repeats, if set, is the requirement of an earlier failure with the same cause: this scenario passes once that failure's trigger is removed.
+	// Repeats, if set, is the requirement of an earlier failure with the same cause: this scenario passes without the settings that caused that failure.
 	Repeats spec.ID
 }
 
-// Name returns the requirement under which to report f. It has the same level as f.Broken, and satisfies CanTest if f.Broken does. It is empty only
-// if a probe of an external IP violated a SHOULD of the core profile.
+// Name returns the requirement under which to report f. The result has the same level as f.Broken, and satisfies CanTest if f.Broken does. It is empty
+// only if a probe of an external IP would be reported under a SHOULD of the core profile, in which external IPs are optional (see OutsideCore).
 func (c *Check) Name(f Failure) spec.ID {
 	allowed := func(id spec.ID) bool {
 		return id != "" && levelOf(id) == levelOf(f.Broken) && (id == f.Broken || c.CanTest(id))
@@ -122,7 +122,7 @@ func AboutLifecycle(id spec.ID) bool {
 	return id == spec.ProxyServiceRemoved || id == spec.ProxyServiceRecreated
 }
 
-// reachabilityRequirement returns the requirement that p's kind of address must be reachable, whatever the Service's other settings are.
+// reachabilityRequirement returns the requirement that says that p's kind of address, such as a node port, works whatever the Service's settings are.
 func reachabilityRequirement(p scenario.Probe) spec.ID {
 	if p.To == scenario.ToClusterIP {
 		return spec.ProxyEveryWay

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// requirementCandidate proposes a requirement for a failure. The first rule that applies and has the failure's level is chosen.
+// requirementCandidate is a requirement to report a failure under. Check.Name picks the first that applies, is testable and has the failure's level.
 type requirementCandidate struct {
 	applies     bool
 	requirement spec.ID
@@ -66,7 +66,7 @@ func (e *failureEvidence) serviceCandidates() []requirementCandidate {
 	// fallback is true if the proxy wrongly used a terminating endpoint, as it would under a Local policy that must not apply to this path.
 	fallback := e.isMinimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
 	policy := e.isMinimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
-	unused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.targetsClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
+	endpointUnused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.targetsClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
 	general := e.violatesAny(oracle.Reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected)
 	return append([]requirementCandidate{
 		{fallback && v.InternalLocal && !v.ExternalLocal && p.From.External(), spec.ProxyInternalPolicyScope},
@@ -74,15 +74,15 @@ func (e *failureEvidence) serviceCandidates() []requirementCandidate {
 		{policy && (v.Distribution != "" || slices.ContainsFunc(e.lastState.Slices, hasHints)), spec.ProxyTrafficDistributionLocalFirst},
 		{policy && v.Type == "" && v.ExternalLocal && p.To == scenario.ToExternal, spec.ProxyExternalLocalClusterIPType},
 		{e.isMinimal && v.AffinityTimeout != 0 && e.violatesAny(spec.ProxyAffinityClientIP), spec.ProxyAffinityTimeout},
-		{unused && gainsEndpoint(e.Scenario, v.ID), spec.ProxyEndpointAdded},
+		{endpointUnused && gainsEndpoint(e.Scenario, v.ID), spec.ProxyEndpointAdded},
 		{general && !e.isMinimal && p.To != scenario.ToHealth, clientReachabilityRequirement(p)},
 	}, candidatesIf(general && e.isMinimal, e.settingCandidates)...)
 }
 
-// settingCandidates blame an unreachable Service or endpoint on a setting without which the scenario passes. The basic reachability requirement comes last:
-// most checks depend on it, so blaming it for a special case would wrongly mark their failures as blocked by this one.
+// settingCandidates blame an unreachable Service or endpoint on a setting without which the scenario passes. Basic reachability is the last resort:
+// most checks depend on that requirement, so failing it for a special case would wrongly mark their own failures as blocked.
 func (e *failureEvidence) settingCandidates() []requirementCandidate {
-	v, p, port, inside := e.service, e.probe, e.probedPort(), e.targetsClusterIP
+	v, p, port, toClusterIP := e.service, e.probe, e.probedPort(), e.targetsClusterIP
 	ofOtherService := func(l scenario.Slice) bool { return l.Service != v.ID }
 	return []requirementCandidate{
 		{e.updatedRequirement() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // no removed endpoint responded, so the fault is that the new endpoint does not
@@ -97,17 +97,17 @@ func (e *failureEvidence) settingCandidates() []requirementCandidate {
 		{len(e.lastState.Slices) > 1 && !slices.ContainsFunc(e.lastState.Slices, ofOtherService) && len(e.lastState.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
 		{port.AppProtocol != "", spec.ProxyAppProtocolForwarded},
 		{v.NoBalancerPorts, spec.ProxyLoadBalancerWithoutNodePorts},
-		{v.ExternalLocal && inside, spec.ProxyExternalPolicyScope},
+		{v.ExternalLocal && toClusterIP, spec.ProxyExternalPolicyScope},
 		{v.ExternalLocal, spec.ProxyExternalLocalNodeEndpoints},
-		{v.InternalLocal && !inside, spec.ProxyInternalPolicyScope},
+		{v.InternalLocal && !toClusterIP, spec.ProxyInternalPolicyScope},
 		{v.InternalLocal, spec.ProxyInternalLocalNodeEndpoints},
 		{v.Families != "4", spec.ProxyDualStackAddresses},
-		{len(v.Ports) > 1 && inside, spec.ProxyPortsIndependent},
-		{v.Selector != "" && port.Name != "" && inside, spec.ProxySlicePortNames},
-		{v.Type != "" && inside, spec.ProxyVIPForEveryType},
+		{len(v.Ports) > 1 && toClusterIP, spec.ProxyPortsIndependent},
+		{v.Selector != "" && port.Name != "" && toClusterIP, spec.ProxySlicePortNames},
+		{v.Type != "" && toClusterIP, spec.ProxyVIPForEveryType},
 		{len(e.Scenario.States) > 1, clientReachabilityRequirement(p)},
 		{p.To == scenario.ToIngress && !p.From.External() && len(v.Ports) == 1, spec.ProxyLoadBalancerFromCluster},
-		{!inside, oracle.Reachable[p.To]},
+		{!toClusterIP, oracle.Reachable[p.To]},
 		{e.Broken == oracle.Reachable[p.To], spec.ProxyEveryWay}, // basic reachability is not at fault, because the plain control Service was reachable
 	}
 }

@@ -21,7 +21,7 @@ type Records struct {
 	Target string
 }
 
-// Resolve returns the records for a question, or false if this package does not know them.
+// Resolve returns the expected answer to a DNS query, or false for a query that this package does not model, such as a reverse lookup.
 func Resolve(state *scenario.State, q scenario.Question) (Records, bool) {
 	v := state.Service(q.Service)
 	family := map[candidate.RecordType]int{candidate.A: 4, candidate.AAAA: 6}[q.Type]
@@ -64,7 +64,7 @@ func readyBackends(state *scenario.State, v *scenario.Service, family int, hostn
 	return set
 }
 
-// Answers yields the last state's DNS questions and expected records. It omits questions that never had a record, to keep negative caches empty.
+// Answers yields the last state's DNS queries and expected records. It omits queries with no record in any of states, so that no empty answer is cached.
 func Answers(states []scenario.State) iter.Seq2[scenario.Question, Records] {
 	return func(yield func(scenario.Question, Records) bool) {
 		last := &states[len(states)-1]

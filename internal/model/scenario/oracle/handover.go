@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// otherServiceWithAddress returns another Service in the given state that shares the address of v that p probes. It returns nil if
-// there is none, or if the API server chooses that address.
+// otherServiceWithAddress looks up the address of v that p probes, and returns another Service in state that requests the same address, or nil.
+// An address that the API server chooses is unknown here, so it never matches.
 func otherServiceWithAddress(state *scenario.State, v *scenario.Service, p scenario.Probe) *scenario.Service {
 	a, ok := probedAddress(v, p)
 	if !ok {
@@ -45,8 +45,8 @@ func Contested(state *scenario.State) bool {
 	return false
 }
 
-// HandOver checks whether the address that p targets belonged to another Service in the previous state. If so, it returns the requirement that
-// traffic must stop going to that Service. Otherwise it returns "".
+// HandOver checks whether the address that p targets belonged to another Service in the previous state. If so, it returns the requirement that a proxy
+// violates by still sending the traffic to that Service. Otherwise it returns "".
 func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	was := otherServiceWithAddress(previous, state.Service(p.Service), p)
 	if was == nil {
@@ -58,8 +58,8 @@ func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	return spec.ProxyAddressWithdrawn
 }
 
-// blameAddressTakeover is for an address that has passed from another Service to this one. It makes a response from a backend of the old Service violate
-// the requirement why. On a cluster IP, any failure violates that requirement.
+// blameAddressTakeover adjusts o for an address that the probed Service took over from another Service. A response from a pod that is not an endpoint of
+// the probed Service then violates the given requirement. For a cluster IP, other failures are reported under that requirement too (see setPremise).
 func (o *Outcome) blameAddressTakeover(why spec.ID, p scenario.Probe) {
 	if p.To == scenario.ToClusterIP {
 		o.setPremise(why)

@@ -24,7 +24,7 @@ type Cluster struct {
 	Zones [scenario.Nodes]string
 	// TwoNodes means that nodes 1 and 2 are the same node.
 	TwoNodes bool
-	// NodelessEndpoints and UDPFlows are what the implementation declares about endpoints without a nodeName and about open UDP flows, or "".
+	// These are the declared handling of endpoints without a nodeName ("local" or "remote") and of open UDP flows ("follow" or "stay"), or "".
 	NodelessEndpoints, UDPFlows string
 }
 
@@ -59,7 +59,7 @@ type Outcome struct {
 	Expires bool
 	// Choices is the minimum number of backends that a new affinity session chooses among, or 0 if that is unspecified.
 	Choices int
-	// Premise, if set, is a requirement that the whole outcome depends on. Violations are reported under it.
+	// Premise, if set, is a requirement that the whole outcome depends on, such as hairpin support. Violations are normally reported under it.
 	Premise spec.ID
 
 	// These are the requirements violated by a missing response, by a wrong spread over the backends, and by a wrong client IP.
@@ -162,7 +162,7 @@ func (o *Outcome) allEndpointsRemoved(backends Set) bool {
 	return true
 }
 
-// Against returns the expected outcome of sending p in the given state, or false if unspecified. The probed address is looked up in addressState.
+// Against is like Expect, but ignores earlier states. It takes p's address from addressState, and returns the outcome of probing that address in state.
 func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe) (Outcome, bool) {
 	a, ok := probedAddress(addressState.Service(p.Service), p)
 	if !ok || !isDocumentedPath(p) || p.To != scenario.ToClusterIP && otherServiceWithAddress(state, addressState.Service(p.Service), p) != nil {
@@ -294,7 +294,7 @@ func (a *address) isSharedIn(state *scenario.State, v *scenario.Service) bool {
 	return a.external >= 0 && slices.ContainsFunc(state.Services, func(other scenario.Service) bool { return other.ID != v.ID && a.belongsTo(&other) })
 }
 
-// blockingRequirement returns the requirement under which p must not reach any endpoint of v, or "". hasAddress is true if v serves address a.
+// blockingRequirement returns the requirement that forbids p to reach any endpoint of v, or "". hasAddress is true if v serves address a.
 func (a *address) blockingRequirement(v *scenario.Service, hasAddress bool, p scenario.Probe) spec.ID {
 	switch {
 	case v == nil && p.From == scenario.FromBalancer:

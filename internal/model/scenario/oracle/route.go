@@ -21,7 +21,7 @@ type endpointChooser struct {
 	endpoints [scenario.AllPods]scenario.Endpoint
 }
 
-// Reachable maps each kind of address to the requirement that it is reachable.
+// Reachable maps each kind of Service address, such as a node port, to the requirement that is violated if such an address does not respond.
 var Reachable = map[scenario.To]spec.ID{
 	scenario.ToClusterIP: spec.ProxyClusterIPReachable, scenario.ToNodePort: spec.ProxyNodePortReachable,
 	scenario.ToExternal: spec.ProxyExternalIPReachable, scenario.ToIngress: spec.ProxyLoadBalancerReachable,
@@ -75,7 +75,7 @@ func (c *endpointChooser) fillOutcome(state *scenario.State, port scenario.Port)
 	return true
 }
 
-// collectEndpoints finds the endpoints of a Service port. It returns false if a backend is listed twice or the slices disagree on the port.
+// collectEndpoints finds the endpoints of a Service port. It returns false if the outcome is unspecified, for example if a backend is listed twice.
 func (c *endpointChooser) collectEndpoints(state *scenario.State, port scenario.Port) bool {
 	if c.service.Selector != "" {
 		c.collectSelectedEndpoints(state, port)
@@ -197,8 +197,8 @@ func (c *endpointChooser) isLocal(e *scenario.Endpoint) bool {
 	return e.Node == scenario.NoNode && c.NodelessEndpoints == "local"
 }
 
-// nearestBackends returns the backends that a proxy prefers if it implements trafficDistribution from the endpoints' nodes and zones, which it may do
-// instead of following the controller's hints. The parameter hinted is true if some endpoint has hints.
+// nearestBackends returns the backends on the client's node or in its zone that trafficDistribution prefers. A proxy may compute these itself, instead of
+// following the controller's hints. If some endpoint has hints (the parameter hinted), only the preference for the client's node is considered.
 func (c *endpointChooser) nearestBackends(hinted bool) Set {
 	if local := c.backendsWhere(c.isLocal); local != 0 && c.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
 		return local

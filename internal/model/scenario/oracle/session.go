@@ -17,7 +17,7 @@ const minLastingTimeout = 1800
 type Session struct {
 	// Lasts means that the client has a session that does not expire during the scenario, even if there is only one backend.
 	Lasts bool
-	// Kept are the backends whose clients must stay with them.
+	// Kept are the backends whose sessions must survive: a client that used one of them in the previous state must still reach the same backend.
 	Kept Set
 	// Returning are backends that the client may have used earlier and that have become usable again. The client may return to them, because a proxy
 	// can remember clients separately for each endpoint (pkg/proxy/iptables/proxier.go, writeServiceToEndpointRules).
@@ -73,7 +73,7 @@ func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scena
 	}
 }
 
-// keepsSessions reports whether affinity sessions must survive the step between two states. They must if p still reaches the same port of the same
+// keepsSessions reports whether affinity sessions must survive the step between two states. That is so if p still reaches the same port of the same
 // Service, and that Service never lacks endpoints in between. A changed timeout gives false, because its effect on sessions is undocumented.
 func keepsSessions(previous, state *scenario.State, p scenario.Probe) bool {
 	was, is := previous.Service(p.Service), state.Service(p.Service)
