@@ -23,7 +23,7 @@ type batchMember struct {
 	isControl bool
 	// lastBackendByProbe maps each probe to the number of the backend that last answered it.
 	lastBackendByProbe map[scenario.Probe]int
-	// sessionPins maps each probe's path to the backend that session affinity has pinned the client to, if that backend is known.
+	// sessionPins maps each probe, ignoring its request count, to the backend that session affinity has pinned the client to, if that is known.
 	sessionPins map[scenario.Probe]sessionPin
 	// rejected is set once the API server rejects a write. lostNodePort is also set if the cause was a node port taken by another Service.
 	rejected, lostNodePort bool
@@ -107,9 +107,9 @@ func (st *Stage) runWithPortRetries(ctx context.Context, scenarios []scenario.Sc
 	return findings
 }
 
-// runBatch runs scenarios once. A probe that expects no answer would pass before the proxies have seen its Service, so a plain
-// control Service is created last: once that answers, the proxies have caught up. Unless controlEveryState is set, no control
-// Service is created after an update, because the proxy sync that a control Service triggers could hide a missed update.
+// runBatch runs scenarios once. A probe that expects no answer would pass before the proxies have seen its Service, so a plain "control"
+// Service is created last: once the control answers, the proxies have caught up. If controlEveryState is set, a second control is
+// created after the first update. That is optional, because the proxy sync that a new Service triggers could hide a missed update.
 func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (batch []*batchMember) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
@@ -208,7 +208,7 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 			}
 			st.unrelatedTraffic.probeAll(ctx, what, func() []string { return st.describeServices(active, index) })
 		}
-		// The race has shown itself. Stop here, because each further failure would wait for the full timeout.
+		// A cluster IP failed after passing to a new Service, so the race is found. Stop, because each further failure would wait for the full timeout.
 		if countsInResults && st.provokesRaces && slices.ContainsFunc(active, (*batchMember).failedIPHandover) {
 			break
 		}

@@ -18,11 +18,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// maxLostRequests is how many requests to unrelated pods and Services one check may lose. A lost request is
-// resent at once, so only a single, transient loss stays within the budget.
+// maxLostRequests is how many requests to unrelated pods and Services one check may lose without failing. A lost request is
+// resent at once, so a lasting outage exceeds this limit.
 const maxLostRequests = 1
 
-// unrelatedProbe is a probe of unrelated traffic, which no scenario should affect. It succeeded at first, and must keep succeeding.
+// unrelatedProbe is a probe to a pod or Service that no scenario changes. The probe succeeded at first, and must keep succeeding.
 type unrelatedProbe struct {
 	description string
 	probe       candidate.Probe

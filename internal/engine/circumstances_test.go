@@ -27,7 +27,7 @@ const (
 	twoPortsEdit      = `Service.ports=[{},{"name":"b","protocol":"TCP"}] `
 )
 
-// Each entry of triggers is a list of space-separated edits to plainState; "then" starts a new state. The last edit could provoke a bug.
+// Each trigger is a list of edits to plainState, where "then" starts a new state. The last edit could provoke a bug, so it must show in the bug.Facts.
 var triggers = []string{
 	`Scenario.states=[{},` + strings.Join(strings.Fields(strings.Replace(plainState, `"ready"`, `"pod":3,"ready"`, 1)), "") + `]`,
 	`State.services=[{},{"id":1,"families":"4"}]`, `State.slices=[]`, `State.slices=[{},{"id":1,"family":4}]`,

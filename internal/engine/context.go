@@ -24,7 +24,7 @@ var destinationKinds = map[scenario.To]string{
 	scenario.ToIngress: verdict.ToLoadBalancer, scenario.ToHealth: verdict.ToHealthCheck,
 }
 
-// addScenarioDetails adds the scenario's details, such as the kind of destination and the step, to c, the report entry of this probe.
+// addScenarioDetails returns c, the report entry of this probe, with details from the scenario, such as the kind of destination and the step.
 func (t *probeTrial) addScenarioDetails(c verdict.Case, index int, broken spec.ID) verdict.Case {
 	if broken != spec.ProxyClientAddressKept && broken != spec.ProxyExternalLocalClientAddress {
 		c.Expected.Text, c.Observed.Results = strings.Replace(c.Expected.Text, sourceIPKeptText, "", 1), slices.Clone(c.Observed.Results)
@@ -65,10 +65,10 @@ func (t *probeTrial) hiddenSettings(index int) (s bug.Settings) {
 	return s
 }
 
-// reportContextOf returns the report context of f: the objects and steps of its scenario, and the settings that the failure needs.
-// If the scenario was not shrunk, it adds a note on what all findings of the same requirement have in common.
+// reportContextOf returns what the report shows beside f: the objects and steps of its scenario, and the settings without which the
+// scenario passes. If shrinking found no passing variant, a note lists what all findings of the same requirement have in common.
 func (tb *testbed) reportContextOf(f *finding, all []finding) *verdict.Context {
-	context := tb.contextFromReplay(f.scenarioObjects, f.scenario)
+	context := tb.describeScenario(f.scenarioObjects, f.scenario)
 	context.Notes = append(context.Notes, f.notes...)
 	all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement })
 	if f.passingVariants == nil && len(all) > 1 {
@@ -86,7 +86,7 @@ func (tb *testbed) reportContextOf(f *finding, all []finding) *verdict.Context {
 		if lastProbe(variant) != lastProbe(f.scenario) || scenario.LosesEndpoints(f.scenario, variant) {
 			continue
 		}
-		needs := recap.Lacking(context, tb.contextFromReplay(f.scenarioObjects, variant))
+		needs := recap.Lacking(context, tb.describeScenario(f.scenarioObjects, variant))
 		if last := len(f.scenario.States) - 1; last > 0 && reflect.DeepEqual(variant.States, f.scenario.States[last:]) {
 			needs = []string{"the earlier steps"}
 		} else if len(variant.States) != last+1 {
@@ -107,7 +107,7 @@ func (tb *testbed) describeServices(batch []*batchMember, index int) (lines []st
 	var services []verdict.Service
 	for _, m := range batch {
 		if !m.isControl && index < len(m.States) && len(m.States[index].Probes) > 0 {
-			services = append(services, tb.contextFromReplay(m.scenarioObjects, scenario.Scenario{States: m.States[:index+1]}).Services...)
+			services = append(services, tb.describeScenario(m.scenarioObjects, scenario.Scenario{States: m.States[:index+1]}).Services...)
 		}
 	}
 	for _, s := range services {
@@ -122,14 +122,14 @@ func (tb *testbed) describeServices(batch []*batchMember, index int) (lines []st
 // traits returns the protocol, IP family, kind of client and kind of destination of f, followed by the settings of the probed Service.
 func (tb *testbed) traits(f *finding) []string {
 	traits := []string{f.reportedCase.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.reportedCase.Client.Kind + " client", f.reportedCase.Destination.Kind}
-	if services := tb.contextFromReplay(f.scenarioObjects, f.scenario).Services; len(services) > 0 {
+	if services := tb.describeScenario(f.scenarioObjects, f.scenario).Services; len(services) > 0 {
 		traits = append(traits, services[0].Settings...)
 	}
 	return traits
 }
 
-// contextFromReplay describes the objects and steps of s for the report, by replaying s without sending any request.
-func (tb *testbed) contextFromReplay(p *scenario.Applier, s scenario.Scenario) *verdict.Context {
+// describeScenario describes the objects and steps of s for the report, with the names, addresses and ports that p assigned. It sends no request.
+func (tb *testbed) describeScenario(p *scenario.Applier, s scenario.Scenario) *verdict.Context {
 	log := recap.Log{Nodes: tb.env.NodesAfter(s)}
 	for _, pod := range tb.env.Backends {
 		log.Started(pod)

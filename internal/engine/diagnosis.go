@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. It cannot hide a failure: each failed
-// probe is reported under a requirement that is at least as strict (MUST over SHOULD), and is later compared with the known deviations.
+// diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. Grouping never files a failed MUST under a SHOULD. The
+// grouped probes stay in the report and are later compared with the known deviations, except those that repeat a known failure of a control Service.
 type diagnosis struct {
 	*Stage
 	deadline time.Time         // when all shrinking must end; zero disables shrinking
@@ -34,8 +34,9 @@ type failureCause struct {
 	explainedProbes []bug.Facts
 }
 
-// explains reports whether c accounts for f, so that f needs no diagnosis. inHistory means that every Service of a scenario is under test.
-func (c *failureCause) explains(f *finding, inHistory bool) bool {
+// explains reports whether the failed probe f probably comes from the same bug as c, so that f need not be shrunk or reported separately. With
+// allServicesUnderTest, a scenario tests several Services together, and probes that fail in the same state of that scenario count as one bug.
+func (c *failureCause) explains(f *finding, allServicesUnderTest bool) bool {
 	first := &c.originalFinding
 	switch {
 	case c.requirementLevel() < f.requirementLevel() || f.isKnownDeviation():
@@ -47,7 +48,7 @@ func (c *failureCause) explains(f *finding, inHistory bool) bool {
 	case f.isControl:
 		return lastProbe(f.scenario).Family == 6
 	}
-	sameStep := inHistory && first.scenarioObjects == f.scenarioObjects && len(first.scenario.States) == len(f.scenario.States)
+	sameStep := allServicesUnderTest && first.scenarioObjects == f.scenarioObjects && len(first.scenario.States) == len(f.scenario.States)
 	losesSessionsAnyway := c.dependsOnPinnedBackend && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
 	return bug.Same(first.requirement, f.requirement, first.phaseIndex() < f.phaseIndex() || sameStep || losesSessionsAnyway)
 }
@@ -57,7 +58,7 @@ func (c *failureCause) isControlOf(f *finding) bool {
 	return c.isControl && (c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack))
 }
 
-// invalidates reports whether f merely repeats a known deviation of the control Service c, and so says nothing about the Service under test.
+// invalidates reports whether c is a known deviation on a plain control Service, and f has the same symptom. If so, f says nothing about its own Service.
 func (c *failureCause) invalidates(f *finding) bool {
 	return c.knownDeviation && c.isControlOf(f) && c.reportedCase.Facts.Observed == f.reportedCase.Facts.Observed
 }
@@ -88,7 +89,7 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (
 // absorbs reports whether the later cause should be merged into c, because the later cause breaks the same requirement as c or is a side effect of c.
 func (c *failureCause) absorbs(later *failureCause) bool {
 	sideEffect := !c.knownDeviation && (c.requirement == later.earlierFailedRequirement || later.reduction == naming.PassesAlone)
-	// Keep the later cause separate if its requirement has a known deviation, because the report compares each failure with that deviation's symptom.
+	// If the later requirement has a known deviation that names no specific bug, do not merge: the report compares each failure with its symptom.
 	return c.knownDeviation == later.knownDeviation && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
 }
 
@@ -165,7 +166,7 @@ func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding
 		f = d.shrink(ctx, f, d.shrinkDeadline())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
-	// A repeated failure gets a shorter timeout, so it is not proof of a new bug. Report it only under the requirement that has already failed.
+	// A probe that repeats another check's failure may have had a shorter timeout, so it proves no new bug. Report it under the already failed requirement.
 	if id := d.repeatedRequirement(&originalFinding); id != "" && !reduced && f.earlierFailedRequirement == "" {
 		f = originalFinding
 		f.earlierFailedRequirement = id

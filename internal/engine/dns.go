@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Resolve takes scenarios of equal length through their states, and asserts that each state has the documented DNS records.
+// Resolve takes scenarios of equal length through their states, and asserts the documented DNS records of each. field names what the states change.
 func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	if len(scenarios) == 0 {

@@ -140,9 +140,9 @@ func (tb *testbed) recordTimeoutFailure(t *probeTrial, s *sessions.Session, o *c
 	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }
 
-// retestWithoutAffinity reruns each "session did not expire" finding without affinity. If the client still gets
-// only one backend, the real bug is uneven load balancing, and that finding replaces the original. The loop
-// stops at the first finding that cannot be replaced, since the timeout requirement then fails anyway.
+// retestWithoutAffinity reruns each "session did not expire" finding without affinity. If the traffic is still unbalanced, the
+// real bug is in load balancing, and the finding of the rerun replaces the original. The loop stops at the first finding that
+// cannot be replaced, since the timeout requirement then fails anyway.
 func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.reportedCase.Facts.Observed == bug.AffinityKept }

@@ -19,11 +19,10 @@ import (
 type finding struct {
 	scenario scenario.Scenario
 	// requirement is at first the requirement that the probe broke. diagnosis.assignRequirement may replace it with a more specific one.
-	requirement spec.ID
-	message     string
-	isControl   bool // the probe went to a plain Service that only shows whether the proxies have caught up
-	// reportedCase is the probe's result.
-	reportedCase verdict.Case
+	requirement  spec.ID
+	message      string
+	isControl    bool         // the probe went to a plain Service that only shows whether the proxies have caught up
+	reportedCase verdict.Case // the probe's expected and observed result
 	// scenarioObjects holds the object names, addresses and ports that the scenario ran with.
 	scenarioObjects *scenario.Applier
 	passingVariants []scenario.Scenario // the slightly smaller scenarios that passed during shrinking
@@ -40,7 +39,7 @@ func (f *finding) addNote(text string) {
 	f.message, f.notes = f.message+"\n"+text, append(slices.Clip(f.notes), text)
 }
 
-// phaseIndex returns 0 if the probe failed after the planned change, and 1 if it failed in the epilogue (a later deletion or repetition).
+// phaseIndex returns 1 if the probe failed in an epilogue (an extra state after the main change, such as a final deletion), and otherwise 0.
 func (f *finding) phaseIndex() int {
 	if f.scenario.States[len(f.scenario.States)-1].Epilogue {
 		return 1

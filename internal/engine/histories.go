@@ -54,7 +54,7 @@ func (tb *testbed) skipUnlessLoadBalancerIPHonored(ctx context.Context) {
 	}
 }
 
-// useSingleAddressPool makes load balancers use the pool with one address. It ends the check if Services get different addresses anyway.
+// useSingleAddressPool makes load balancers use the configured IP pool that has a single address. A second address ends the check as not tested.
 func (tb *testbed) useSingleAddressPool() {
 	await, only := tb.env.AwaitIngress, netip.Addr{}
 	tb.env.SingleAddressPool, tb.env.AwaitIngress = tb.net.SingleAddressPool(), func(svc *corev1.Service) *corev1.Service {
@@ -68,7 +68,7 @@ func (tb *testbed) useSingleAddressPool() {
 	}
 }
 
-// RunHistories is like RunScenarios, but every Service of each scenario is under test.
+// RunHistories is like RunScenarios, for histories: multi-step scenarios in which every Service is under test, not only the first.
 func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	st.prepareHistories(ctx, len(all))

@@ -24,12 +24,12 @@ func (st *Stage) alreadyFailedMusts() failedMustIDs {
 	return check.AlreadyFailed()
 }
 
-// genericRequirements can be broken by many unrelated bugs: no backend responds on a cluster IP, or something goes wrong on a
-// shared address. Only shrinking shows which setting is at fault.
+// genericRequirements can be broken by many unrelated bugs: no backend responds on a cluster IP, or traffic fails on an IP that
+// several Services share. Only shrinking shows which setting is at fault.
 var genericRequirements = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared}
 
-// requirementRepeatedBy takes a failed probe p and the requirement that p broke. If that failure repeats one of another check, it returns the requirement
-// to report it under, and otherwise "". It returns "" for a known deviation, and for genericRequirements, which rerunWithoutTriggers handles.
+// requirementRepeatedBy returns the requirement to report the failed probe p under, if another check has already failed both that requirement and
+// broken. Otherwise it returns "". It also returns "" for a known deviation, and for genericRequirements, which rerunWithoutTriggers handles.
 func (failed failedMustIDs) requirementRepeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 	if len(failed) == 0 || broken == "" || slices.Contains(genericRequirements, broken) || check.KnownToBreak(naming.OutsideCore(p, broken)) {
 		return ""
@@ -60,8 +60,8 @@ func (d *diagnosis) shareTrigger(f *finding) {
 // failures). That requires the scenario's settings alone to determine the result, which is not so for multi-step histories or a stopped proxy.
 func (m *stageMode) triggersApply() bool { return !m.runsHistories && m.wrapBatchWrites == nil }
 
-// rerunWithoutTriggers reruns f without each known trigger (the settings that provoked an earlier failure). If it then passes, f is marked
-// as a repeat of that failure. If it still fails, it has another cause, and the finding of the rerun is returned.
+// rerunWithoutTriggers reruns the scenario of f without each known trigger (the settings that provoked an earlier failure). If a rerun passes,
+// f is marked as a repeat of the earlier failure. If a rerun still fails, f has another cause, and the finding of the rerun replaces f.
 func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
 	if !d.triggersApply() || f.dependsOnPinnedBackend { // if the failure depends on the pinned backend, a rerun could pass by chance
@@ -69,7 +69,7 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 	}
 	failed := d.alreadyFailedMusts()
 	for i, t := range slices.Concat(d.triggers, check.SharedTriggers()) {
-		// Skip a trigger whose requirement has another level (MUST or SHOULD) than that of f, unless it is a MUST that has certainly failed.
+		// Use a trigger only if its requirement has the same level (MUST or SHOULD) as f.requirement, or is a MUST that has certainly failed.
 		level, certain := spec.Default().Get(t.Requirement).Level, i < len(d.triggers) || slices.Contains(failed, t.Requirement)
 		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || check.KnownToBreak(t.Requirement) {
 			continue

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// Row defines a table-driven traffic check. If its steps list expected results, exactly those are asserted. Otherwise
-// it runs like a generated scenario: package oracle computes the expected results, and a failure is shrunk.
+// Row defines a table-driven traffic check. If its steps list expected results, exactly those are asserted. Otherwise package
+// oracle computes the expected results, and a failing scenario is shrunk to the settings that cause the failure.
 type Row struct {
 	// ID identifies the check. It is the requirement's ID followed by a sequence number.
 	ID          string
@@ -76,7 +76,7 @@ func (r *Row) buildPlan(list steps.Steps, supports func(...spec.ID) bool) *steps
 	return plan
 }
 
-// run runs the row. Explicit expectations are asserted directly, without diagnosis, so such a row always fails the same requirements.
+// run asserts the row's explicit expectations, if any, without diagnosis, so that they always fail the same requirements. Other rows run as scenarios.
 func (r *Row) run(ctx context.Context, net *check.Network) {
 	if r.Steps.HasExpectations() {
 		r.runExpectations(ctx, net)

@@ -131,7 +131,7 @@ func (run *rowRun) startPods(ctx context.Context, r *Row, plan *steps.Plan) {
 		}
 	}
 	env.Backends = make([]candidate.Pod, scenario.AllPods)
-	unselected := "app" // the app label of pods that no selector matches; a faulty proxy might treat a Service's name as a selector
+	unselected := "app" // the app label of pods that no selector matches; a faulty proxy might select them for a Service named "app"
 	if slices.ContainsFunc(run.backendNumbers, func(n int) bool { return labels[n] != nil }) {
 		unselected = "backend"
 	}
@@ -188,8 +188,8 @@ func (run *rowRun) changePod(ctx context.Context, number int, from, to scenario.
 	}
 }
 
-// write sends w through the Network, which strips the fields of features that the implementation does not claim. The returned
-// Service still has the unclaimed addresses, so that the report can list the traffic that was not sent.
+// write sends w through the Network, which strips the fields of features that the implementation does not claim. The returned Service
+// keeps its external IPs and load balancer IPs even if they were stripped, so that the report can list the traffic that was not sent.
 func (run *rowRun) write(ctx context.Context, w scenario.Write) (stored *corev1.Service) {
 	net := run.net
 	slice, isSlice := w.Object.(*discoveryv1.EndpointSlice)

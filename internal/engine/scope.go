@@ -57,8 +57,7 @@ func (sc *scope) supports(ids ...spec.ID) bool {
 	return true
 }
 
-// hasRestriction reports whether the cluster has restriction r, such as no host-network pods. If so, it saves r
-// as the reason to report if the check ends up with nothing to test.
+// hasRestriction reports whether the cluster has restriction r, such as no host-network pods. If so, r is saved to explain a check that tests nothing.
 func (sc *scope) hasRestriction(r candidate.Restriction) bool {
 	if !check.Restricted(r) {
 		return false
@@ -85,8 +84,8 @@ func (sc *scope) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	return sc.supports(out.Requirements()...) && (!p.From.External() || sc.hasExternalClient(p.From))
 }
 
-// Lifecycle returns the builder of the states that follow a scenario's main change, such as deleting the
-// Service. On a cluster that has other users, those states never request a released address.
+// Lifecycle returns the builder of the states that follow a scenario's main change, such as deleting the Service. On a cluster
+// with real workloads, those states never request the address of a deleted Service.
 func (sc *scope) Lifecycle() *coverage.Lifecycle {
 	sc.initOracleCluster()
 	return &coverage.Lifecycle{Cluster: &sc.cluster, Inherit: !sc.net.InUse(), CanSend: func(p scenario.Probe, out *oracle.Outcome) bool {

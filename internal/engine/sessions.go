@@ -22,7 +22,7 @@ type sessionPin struct {
 	stateIndex int // the scenario state in which the backend answered
 }
 
-// startsSession reports whether this probe is the first traffic to a new Service, whose clients cannot have a session yet.
+// startsSession reports whether the probed Service exists in no earlier state, so that no client can have a session from an earlier state.
 func (t *probeTrial) startsSession() bool {
 	return !slices.ContainsFunc(t.States[:t.stateIndex], func(s scenario.State) bool { return s.Service(t.probe.Service) != nil })
 }
@@ -56,7 +56,7 @@ func (st *Stage) followSessions(trials []probeTrial, seen []check.Observation, o
 	ginkgo.GinkgoHelper()
 	var moved []int
 	var again []probeTrial
-	sessionPins := map[*probeTrial]sessionPin{} // stored only after the loop, because two probes may share a path and both must see the old pin
+	sessionPins := map[*probeTrial]sessionPin{} // stored only after the loop, because two probes may have the same key and both must see the old backend
 	for i := range trials {
 		t, o := &trials[i], &seen[i]
 		if !t.expected.Session.Lasts || hasFailed(*o) || len(o.Outcomes) == 0 {

@@ -44,9 +44,8 @@ func (d *diagnosis) shrinkDeadline() time.Time {
 // Some bugs depend on the order of generated names, and show only every other time.
 const passesToRuleOutSettings = 6
 
-// shrink reduces the scenario of f as long as it still fails. The attempts skip the control probes that verify
-// the client's connectivity, so they are weak evidence, and count only if they fail at the same level (MUST or
-// SHOULD) as f. A failure of a higher level must be confirmed by a full run with control probes.
+// shrink reduces the scenario of f as long as it still fails. The attempts do not verify the client's connectivity, so they are weak evidence,
+// and count only if they fail at the same level (MUST or SHOULD) as f. A failure of a higher level must be confirmed by a normal run.
 func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	f = d.rerunWithoutTriggers(ctx, f)
@@ -190,8 +189,7 @@ func (tb *testbed) needsRealIdleTime(s scenario.Scenario) bool {
 	return s.Idles() && !tb.net.Simulated()
 }
 
-// hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so shrinking
-// must not introduce one.
+// hasUnnumberedPort reports whether an EndpointSlice has a port without a number. Such a port crashes some proxies, so shrinking must not add one.
 func hasUnnumberedPort(s scenario.Scenario) bool {
 	return hasSliceMatching(s, func(l scenario.Slice) bool {
 		return slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number == 0 })

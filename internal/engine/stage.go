@@ -27,7 +27,7 @@ type Stage struct {
 type stageMode struct {
 	// plainRequirement is reported if a plain Service is unreachable. updatedRequirement covers the field that the scenarios update, if any.
 	plainRequirement, updatedRequirement spec.ID
-	// controlFamilies ("4" or "46") are the IP families of the control Services that detect a proxy sync. A proxy may sync each family separately.
+	// controlFamilies are the IP families of the plain Services that detect a proxy sync: "4" (primary only) or "46" (both, which may sync separately).
 	controlFamilies string
 	// wrapBatchWrites, if set, is called with the function that writes a batch. Only the last state of each scenario is then written.
 	wrapBatchWrites func(write func())

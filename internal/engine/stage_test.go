@@ -49,7 +49,7 @@ func scenarioWithService(v scenario.Service) scenario.Scenario {
 	return s
 }
 
-// shuffledScenariosBody returns a check body that runs three scenarios in a seeded order. A fake clock ends shrinking after about the given rounds.
+// shuffledScenariosBody returns a check body that runs three scenarios in a seeded order. Shrinking times out after about rounds readings of a fake clock.
 func shuffledScenariosBody(rounds int) func(context.Context, *Stage) {
 	return func(ctx context.Context, st *Stage) {
 		all := []scenario.Scenario{

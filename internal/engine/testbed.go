@@ -26,7 +26,7 @@ type testbed struct {
 	cluster            oracle.Cluster
 	convergenceTimeout time.Duration // how long a change may take
 	omitsTopologyHints bool          // if set, scenarios use no topology hints
-	usedSlotCount      int           // the number of scenarios placed so far; each gets a slot for its names and addresses
+	usedSlotCount      int           // the number of scenarios so far; a scenario's number (slot) selects its names and addresses
 	pickFreeNodePort   func(context.Context) int32
 	// sourcePorts holds the consecutive source ports assigned to probes with SamePort, keyed by client and destination.
 	sourcePorts     map[candidate.Probe]int
@@ -84,7 +84,7 @@ func (tb *testbed) startBackends(ctx context.Context, scenarios []scenario.Scena
 	wanted, pods := tb.env.BackendsOf(scenarios, tb.net.HostPort), make([]candidate.Pod, scenario.AllPods)
 	numbers := slices.Sorted(maps.Keys(wanted))
 	check.Concurrently(len(numbers), func(i int) { pods[numbers[i]] = tb.net.Start(ctx, wanted[numbers[i]]) })
-	if slices.ContainsFunc(numbers, func(i int) bool { return pods[i].Name == "" }) { // its goroutine has already failed the check
+	if slices.ContainsFunc(numbers, func(i int) bool { return pods[i].Name == "" }) { // the pod's goroutine has already failed the check
 		check.Abort("a backend did not start")
 	}
 	tb.env.Backends = pods

@@ -103,8 +103,8 @@ func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows
 			} else if change != "" && !st.runsHistories {
 				want.Text += ", after another Service on that address or with those backends " + change
 			}
-			// When no answer is expected, Silent verifies the client's connectivity with a probe straight to a pod. A load balancer's client may
-			// be unable to reach pods, so skip that once the Service is deleted: the client's success before the deletion proves its connectivity.
+			// If no answer is expected, Silent adds a probe straight to a pod to verify the client's connectivity. A load balancer's client may be
+			// unable to reach pods, so omit that probe once the Service is deleted: the client's success before the deletion proves its connectivity.
 			want.Silent = out.Backends == 0 && out.Health == 0 && !(probe.From.Balanced && m.States[index].Service(p.Service) == nil)
 			if p.SamePort && probe.Protocol == corev1.ProtocolTCP {
 				probe.SourcePort = st.sourcePort(&probe)

@@ -21,7 +21,7 @@ const (
 	BalancersTimeout = 15 * time.Minute
 	// ServiceController is the value that an implementation declares if the cloud provider's service controller provisions its load balancers.
 	ServiceController = "service-controller"
-	// ShotsForEachNode is how many probes per node are sent, so that a load balancer uses every node, in round-robin order or not.
+	// ShotsForEachNode is how many probes to send per node, so that a load balancer is likely to use every node even without round-robin.
 	ShotsForEachNode = 4
 )
 
@@ -46,8 +46,8 @@ func EventuallyService(ctx context.Context, net *check.Network, svc *corev1.Serv
 	})
 }
 
-// BalancerOf waits for the load balancer of a Service, and returns its ingress IPs with the first port. The optional callback observe is called
-// with the Service once it has an ingress point. A timeout fails the requirement proxy-loadbalancer-created, and those in the variadic parameter.
+// BalancerOf waits for the load balancer of svc, and returns each ingress IP with the Service's first port. The optional callback observe gets the
+// Service once its status has an ingress entry. A timeout fails the requirement proxy-loadbalancer-created, and the requirements passed as deciding.
 func BalancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, observe func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.AddrPort) {
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() {

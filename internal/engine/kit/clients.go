@@ -13,8 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// HealthOf returns cases that request /healthz and /livez from a node's proxy, as a load balancer does, and expect
-// these status codes.
+// HealthOf returns cases that request /healthz and /livez from a node's proxy, as a load balancer does, and expect the given status codes.
 func HealthOf(net *check.Network, node candidate.Node, healthz, livez int) []check.Case {
 	to := netip.AddrPortFrom(PrimaryOf(net, node), candidate.ProxyHealthPort)
 	return []check.Case{
@@ -125,7 +124,7 @@ func ExactlyBy(n int, pods ...candidate.Pod) check.Want {
 	return want
 }
 
-// ExposeSelectorless creates a Service with TCP and UDP port 80, and no selector. The check then creates its EndpointSlices.
+// ExposeSelectorless creates a Service with TCP and UDP port 80, and no selector. The caller must create the Service's EndpointSlices.
 func ExposeSelectorless(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	return net.Expose(ctx, Exposed(name, append(slices.Clone(options), WithoutSelector())...))

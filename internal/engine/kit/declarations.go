@@ -19,8 +19,8 @@ func AsDeclared(net *check.Network, d spec.Declarable, value string) {
 	}
 }
 
-// SettableTimeout skips the check if the implementation declares that it ignores timeoutSeconds. Without a
-// declaration, the field works as documented.
+// SettableTimeout skips the check if the implementation declares that it ignores sessionAffinityConfig.clientIP.timeoutSeconds.
+// Without a declaration, the field is assumed to work as documented.
 func SettableTimeout(net *check.Network) {
 	ginkgo.GinkgoHelper()
 	if net.Declared(spec.AffinityTimeout) != "" {

@@ -89,8 +89,8 @@ func AnnounceAs(ctx context.Context, net *check.Network, svc *corev1.Service, mo
 	net.ChangeStatus(ctx, svc.Name, `{"status":{"loadBalancer":{"ingress":[`+strings.Join(points, ",")+`]}}}`)
 }
 
-// ExposeOutside creates a Service with TCP and UDP port 80, node ports, an external IP and, if the implementation supports it, a
-// load balancer IP. It returns the Service and those IPs, in that order, which external clients reach through their gateway node.
+// ExposeOutside creates a Service with TCP and UDP port 80, node ports, an external IP and, if the implementation supports it, a load balancer
+// IP. The returned list has the external IP, then any load balancer IP. External clients reach both through the node that is their gateway.
 func ExposeOutside(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) (*corev1.Service, []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	addresses := []netip.Addr{net.ExternalAddress()}
@@ -159,7 +159,7 @@ func InTurn(i int) corev1.Protocol {
 	return corev1.ProtocolUDP
 }
 
-// OwnAddress returns the source IP that a pod sees for the client if no proxy masquerades it.
+// OwnAddress returns the source IP that the pod sees when the client's traffic is not masqueraded.
 func OwnAddress(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod) netip.Addr {
 	ginkgo.GinkgoHelper()
 	return net.SourceIP(ctx, client, pod, net.PrimaryFamily())

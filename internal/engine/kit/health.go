@@ -31,7 +31,8 @@ func Health(local int) check.Want {
 	return check.HTTPStatus(http.StatusServiceUnavailable)
 }
 
-// NoHealth expects no health check response for the Service. Another Service may have got the port meanwhile, and may answer.
+// NoHealth expects that no proxy answers health checks for svc on the probed port. A released node port can be reused at once,
+// so two kinds of answer still pass: an answer from a pod, and a health check response whose body names another Service.
 func NoHealth(svc *corev1.Service) check.Want {
 	return check.Want{Text: "no health check response for Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(os, func(o candidate.Outcome) bool {

@@ -20,7 +20,7 @@ func DeletesNode(net *check.Network) {
 	}
 }
 
-// NodeAddresses returns the addresses of all shared nodes.
+// NodeAddresses returns the addresses of the nodes that all checks share.
 func NodeAddresses(net *check.Network) (all []netip.Addr) {
 	for _, n := range net.Nodes() {
 		all = append(all, n.Addresses...)
@@ -47,7 +47,7 @@ func OnLoopback(port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port)
 }
 
-// Stoppable returns a node whose proxy the check may stop: a newly added node, or a shared one if the check runs alone (see AloneUnless).
+// Stoppable returns a node whose proxy the check may stop: a new node or, if none can be added, a shared node. Declare check.AloneUnless for the latter.
 func Stoppable(ctx context.Context, net *check.Network) candidate.Node {
 	ginkgo.GinkgoHelper()
 	if net.Has(spec.ProxyStops) && !net.Has(spec.OwnNodes) {

@@ -19,8 +19,7 @@ func AnsweredOften(probes int, pods ...candidate.Pod) check.Want {
 	return want
 }
 
-// OnlyBy expects every probe to be answered by one of the pods. It sends enough probes to detect a wrong endpoint among
-// n equally likely ones.
+// OnlyBy expects every probe to be answered by one of the pods. It sends enough probes to detect a wrong endpoint that gets 1/n of the traffic.
 func OnlyBy(n int, pods ...candidate.Pod) check.Want {
 	return AnsweredOften(check.TrialsUntil(1/float64(n)), pods...)
 }

@@ -6,8 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// ByWriters runs f(0) … f(n-1), a few at a time. A hundred concurrent requests would make a slow API server time out, even for
-// other checks.
+// ByWriters runs f(0) … f(n-1), a few at a time. A hundred concurrent requests would make a slow API server time out, even for other checks.
 func ByWriters(n int, f func(i int)) {
 	const writers = 6
 	var done atomic.Int64

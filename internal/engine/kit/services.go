@@ -72,7 +72,7 @@ func SliceOf(net *check.Network, svc *corev1.Service, family corev1.IPFamily, po
 // ExternalHost is a host name that is reserved for examples (RFC 2606).
 const ExternalHost = "host.example.com"
 
-// WithLabel gives the Service a label.
+// WithLabel replaces the labels of the Service with the given label.
 func WithLabel(label, value string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Labels = map[string]string{label: value} })
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// MissBound is how long DNS may keep a negative answer or an outdated PTR record. Cluster DNS servers cache both for at most 30 s.
+// MissBound is how long to wait for DNS to drop a negative answer or an outdated PTR record. Cluster DNS servers cache both for at most 30 s.
 const MissBound = check.ConvergenceBound + 15*time.Second
 
 // CaughtUp creates a marker Service, and returns cases that pass once the clients' nodes serve that Service, and so have applied

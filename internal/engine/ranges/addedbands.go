@@ -17,7 +17,7 @@ import (
 // The Service CIDR of most clusters is too large to fill. So the check adds a ServiceCIDR, which the same formula splits into a lower (static) and an
 // upper (dynamic) band. With most of the upper band reserved by IPAddress objects, a few dozen allocations reveal the exact boundary between the bands.
 
-// requirementsByHostBits maps the host bits of each added CIDR to the requirements that state its band offset.
+// requirementsByHostBits maps the host bits of each added CIDR (6 for an IPv4 /26) to the requirements that state the size of its lower band.
 var requirementsByHostBits = map[int][]spec.ID{
 	6:  {spec.AllocBandOffsetMinimum},
 	9:  {spec.AllocBandOffsetSteps},
@@ -104,7 +104,7 @@ func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 	for _, f := range fills {
 		f.abortIfReservationIgnored()
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, requirementsByHostBits[hostBits(f.cidr)]...)
-		// The smallest CIDR comes first. If no boundary splits its allocations into high, then low, the band order is wrong, not the offset.
+		// The smallest CIDR is tested first. If it did not allocate high addresses before low ones at any boundary, blame the band order, not the offset.
 		if divided, _ := f.splitsHighThenLow(); f.bands.Offset == minBandSize && !divided {
 			check.Deciding(f.expectUpperBandFirst, spec.AllocUpperBandFirst)
 		}

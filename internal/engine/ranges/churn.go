@@ -25,7 +25,7 @@ const (
 	// nodePortsPerService at a time, because kube-apiserver rewrites one shared record for each port and concurrent writes would conflict.
 	sampleClientCount   = 8
 	nodePortsPerService = 32
-	// maxSampleSize bounds the size of a sample. A /16 whose bands are free needs 5,295 allocations.
+	// maxSampleSize limits the number of allocations in a sample. An empty /16 needs 5,295.
 	maxSampleSize = 6000
 	// quickSampleSize is the sample size in a run without slow checks, where other checks find the exact band boundary by filling a Service CIDR.
 	quickSampleSize = 1000
@@ -164,8 +164,8 @@ func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (hel
 // (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
 func sampleByCreateAndDelete(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
 	ginkgo.GinkgoHelper()
-	// Use one client, because a concurrent create could pick an address that is free in the bitmap but still has its
-	// IPAddress object, and be rejected. The requirement alloc-history-explained covers that race.
+	// kube-apiserver 1.33 records addresses both in a bitmap and as IPAddress objects. Use one client there, because a concurrent create is rejected
+	// if it picks an address that is free in the bitmap but still has its IPAddress. The requirement alloc-history-explained covers that race.
 	if usesBitmapAndIPAddress(cp) {
 		clients = 1
 	}

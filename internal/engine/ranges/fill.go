@@ -38,9 +38,9 @@ const (
 	LargestFill = 1 << 16
 	// maxQuickFillSize is the size of the largest CIDR that a run without slow checks fills: a /20.
 	maxQuickFillSize = 1 << 12
-	// maxQuickReservedSize replaces maxQuickFillSize if IPAddress objects can reserve most addresses. It is a /19,
-	// the smallest CIDR whose lower band is limited by the cap of 256 addresses.
-	maxQuickReservedSize = 1 << 13
+	// maxQuickFillSizeIfReserving is the higher limit that applies if IPAddress objects, which are faster to create than Services, can
+	// reserve most of the CIDR. It is the size of a /19, the smallest CIDR whose lower band is limited by the cap of 256 addresses.
+	maxQuickFillSizeIfReserving = 1 << 13
 	// maxPlainFillSize is the largest CIDR size that a run without slow checks fills entirely with Services. Larger CIDRs are partly reserved
 	// with IPAddress objects. It is a /23, so that the fill includes addresses that end in .0 and .255.
 	maxPlainFillSize = 1 << 9
@@ -57,19 +57,20 @@ func largestPlainFill() int64 {
 	return maxPlainFillSize
 }
 
-// Fill creates Services with dynamic cluster IPs until the Service CIDR is exhausted. Several clients do so
-// concurrently until the upper band is nearly full, because the order within that band does not matter. A single client
-// creates the rest.
+// Fill creates Services with dynamic cluster IPs until the Service CIDR is exhausted. Several clients do so concurrently until
+// the upper band is nearly full, because the order within that band does not matter. A single client creates the rest.
 func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 	ginkgo.GinkgoHelper()
 	f := &Filled{cidr: cp.CIDR(), bands: check.BandsOf(cp.CIDR()), alreadyInUse: cp.AddressesInUse(ctx, cp.CIDR())}
 	switch {
 	case f.bands.Usable.Cmp(big.NewInt(LargestFill)) > 0:
 		check.NeedOtherServiceCIDR("of at most a /20", "Service CIDR %s is too large to fill", f.cidr)
-	case f.bands.Usable.Int64() > maxQuickReservedSize, f.bands.Usable.Int64() > maxQuickFillSize && (!cp.Has(spec.ManageServiceCIDRs) || usesBitmapAndIPAddress(cp)):
+	case f.bands.Usable.Int64() > maxQuickFillSizeIfReserving,
+		f.bands.Usable.Int64() > maxQuickFillSize && (!cp.Has(spec.ManageServiceCIDRs) || usesBitmapAndIPAddress(cp)):
 		check.NeedSlow("filling Service CIDR %s takes minutes on a real server, unlike a /20", f.cidr)
 	}
-	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > largestPlainFill() && usable <= maxQuickReservedSize && f.canReserve(ctx, cp) || usable > maxQuickReservedSize) {
+	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) &&
+		(usable > largestPlainFill() && usable <= maxQuickFillSizeIfReserving && f.canReserve(ctx, cp) || usable > maxQuickFillSizeIfReserving) {
 		f.reserveMostOfUpperBand(ctx, cp)
 	}
 	f.fillConcurrently(ctx, cp, f.FreeIn(check.Upper)-sequentialTailSize)
@@ -135,7 +136,7 @@ func (f *Filled) fillConcurrently(ctx context.Context, cp *check.ControlPlane, n
 	f.earlyRejection = refused
 }
 
-// FreeIn is the number of addresses of a band that were free before the fill.
+// FreeIn returns how many addresses of a band the fill could allocate: those that were neither in use beforehand nor reserved by the check.
 func (f *Filled) FreeIn(band check.Band) int {
 	in, size := f.bands.InStatic, f.bands.Offset
 	if band == check.Upper {

@@ -44,7 +44,7 @@ func combineOptions(all ...check.Option) check.Option {
 	}
 }
 
-// commonFillOptions holds the options of every check that fills a CIDR, and bandedFillOptions those for a CIDR with bands.
+// commonFillOptions holds the options that Filling and FillingOthers always return. bandedFillOptions adds those for a CIDR with bands.
 var (
 	commonFillOptions = combineOptions(check.Exclusive(), check.Timeout(FillTimeout),
 		check.Also(spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicInRange, spec.AllocDynamicFree, spec.AllocUnique, spec.AllocExhaustedRefused),
@@ -75,10 +75,10 @@ func (n Numbers) Filling() check.Option {
 
 // StartsEarly reports whether n.CIDR is the largest CIDR that every run fills. That check takes long, so it is started early.
 func (n Numbers) StartsEarly() bool {
-	return maxQuickFillSize < n.Usable && n.Usable <= maxQuickReservedSize
+	return maxQuickFillSize < n.Usable && n.Usable <= maxQuickFillSizeIfReserving
 }
 
-// FillingOthers is like Filling, for the Service CIDRs under test (built in, or from --service-cidr) that the predicate does not match.
+// FillingOthers is like Filling, for the Service CIDRs under test (built in, or from --service-cidr) that have no documented Numbers.
 func FillingOthers(documented func(cidr string) bool) check.Option {
 	return combineOptions(bandedFillOptions, check.Also(spec.AllocDynamicSkipsStatic), check.Deepens(), check.Needs(spec.SmallServiceCIDR),
 		check.OnEachServiceCIDR(slices.DeleteFunc(check.ServiceCIDRMatrix(check.Fill), documented)...))

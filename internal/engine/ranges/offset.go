@@ -57,7 +57,7 @@ func newPortSample(what string, first, last int, allocated, taken []int) *bandSa
 // maxOffset returns an upper bound on the band offset: the lowest allocated position, which must lie above the static band.
 func (s *bandSample) maxOffset() float64 { return slices.Min(s.allocated) }
 
-// maxSkippedRun returns how many free values at the start of the dynamic band a uniform sample misses with the given probability.
+// maxSkippedRun returns how many free values at the start of the dynamic band a uniform sample may skip. A longer gap has at most the given probability.
 func (s *bandSample) maxSkippedRun(probability float64) float64 {
 	return math.Floor(check.ShareMissed(len(s.allocated), probability) * (s.size - s.offset))
 }
@@ -113,9 +113,9 @@ func (s *bandSample) recordBounds() string {
 	return fmt.Sprintf("a sample shows that the offset of the %s is between %.0f and %.0f; it should be %.0f", s.rangeName, s.minOffset(check.FalseAlarm), s.maxOffset(), s.offset)
 }
 
-// staticBandRequirements returns the requirements to fail if the sample enters the static band. A sample that never
-// leaves that band, or keeps returning to one value in it, shows a wrong band order but nothing about the size. The last parameter
-// lists the requirements on the minimum band size.
+// staticBandRequirements returns the requirements to fail if the sample has values of the static band. Its parameters are the
+// requirements on the order of the bands, the size of the static band, and the minimum of that size. A sample that never leaves
+// the static band, or keeps returning to one value there, shows a wrong order but nothing about the size.
 func (s *bandSample) staticBandRequirements(order, size spec.ID, minimum ...spec.ID) []spec.ID {
 	switch lowest := s.maxOffset(); {
 	case slices.Max(s.allocated) < s.offset, s.repeatsLowestValue():
@@ -137,8 +137,8 @@ func (s *bandSample) repeatsLowestValue() bool {
 	return free > 1 && slices.Max(static) == lowest && math.Pow(1/free, float64(len(static)-1)) <= check.FalseAlarm
 }
 
-// expectReachesStaticBand asserts that a uniform sample comes close to the static band. If it does not, that band is
-// larger than the formula gives.
+// expectReachesStaticBand asserts that the lowest value of a uniform sample is not far above the static band. A large gap means
+// that the server's static band is larger than the formula gives.
 func (s *bandSample) expectReachesStaticBand() {
 	ginkgo.GinkgoHelper()
 	if !s.looksUniform() {

@@ -57,8 +57,8 @@ func (f *Filled) expectUpperBandFirst() {
 	}
 }
 
-// wrongOffsetSubject returns a failure subject if the order of allocations fits exactly one band offset, and that is not the
-// documented offset. Otherwise it returns nil.
+// wrongOffsetSubject returns a failure description with the observed size of the lower band, if the order of allocations fits
+// exactly one size and that size is not the documented one. Otherwise it returns nil.
 func (f *Filled) wrongOffsetSubject() *check.Subject {
 	all, boundaries := f.All(), []netip.Addr{}
 	descending := slices.SortedFunc(slices.Values(all), func(a, b netip.Addr) int { return b.Compare(a) })
@@ -90,8 +90,8 @@ func (f *Filled) expectLowerBandNext() {
 	}
 }
 
-// splitsHighThenLow reports whether all addresses above some boundary were allocated before all those below it. overlapping is true if
-// that holds only after reordering concurrent requests. Such a split counts only if both of its parts are too large to arise by chance.
+// splitsHighThenLow reports whether all addresses above some boundary were allocated before all those below it. overlapping is true if that holds only
+// after reordering concurrent requests. To rule out chance, an overlapping split needs more addresses on each side than there are concurrent clients.
 func (f *Filled) splitsHighThenLow() (divided, overlapping bool) {
 	all := f.All()
 	order := make([]int, len(all)) // indexes of all, from the highest address to the lowest

@@ -39,9 +39,9 @@ func checkLowerBandPortNotReused(ctx context.Context, cp *check.ControlPlane, ro
 	}
 }
 
-// reportLowerBandReuse reports that the server reused a lower-band value that had just been released, and lets
-// the check continue. The test of the bands that the framework applies to every response would miss this: that
-// test counts every sampled value as still in use, and a later failure of the check can suppress its finding.
+// reportLowerBandReuse reports that the server reused a lower-band value that had just been released, and lets the check
+// continue. Package check also tests the band of every allocation, but would miss this bug: it counts every sampled value as
+// still in use, and its finding can be suppressed by a later failure of the check.
 func reportLowerBandReuse(cp *check.ControlPlane, next check.Response, free Room, order spec.ID) {
 	free.Need()
 	for _, v := range cp.Trial(func() {

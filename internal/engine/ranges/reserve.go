@@ -22,8 +22,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// To fill a large range, Services take only its edges, and IPAddress objects reserve the rest (KEP-1880). kube-apiserver
-// counts all allocated addresses on each create, so 65,278 Services would cost it an hour and a half of CPU time.
+// To fill a large range, IPAddress objects reserve most of its upper band (KEP-1880), and Services take the rest. kube-apiserver counts
+// all allocated addresses on each create, so the 65,278 Services for the upper band of a /16 would take an hour and a half of CPU time.
 const (
 	// freeCountAtEachEnd is how many addresses stay free at each end of the upper band.
 	freeCountAtEachEnd = 16
@@ -33,9 +33,9 @@ const (
 	deletePageSize = 500
 )
 
-// usesBitmapAndIPAddress reports whether kube-apiserver of this release draws addresses from a bitmap, and then creates their
-// IPAddress. That release rejects the Service if the IPAddress already exists (pkg/registry/core/service/ipallocator/cidrallocator.go,
-// v1.33.4, lines 366-373). The version decides, because probing for this behavior would leak an address in the bitmap.
+// usesBitmapAndIPAddress reports whether the server is version 1.33, whose kube-apiserver picks an address from a bitmap, then
+// creates its IPAddress, and rejects the Service if that object exists (pkg/registry/core/service/ipallocator/cidrallocator.go,
+// v1.33.4, lines 366-373). Only the version is compared, because testing for this behavior would leak an address in the bitmap.
 func usesBitmapAndIPAddress(cp *check.ControlPlane) bool { return cp.KnownVersion(">=1.33 <1.34") }
 
 // canReserve tests, with one address, whether an IPAddress object keeps Services from getting that address. If not, the caller
@@ -113,7 +113,7 @@ func deletionShardLabels(client int) map[string]string {
 	return labels
 }
 
-// deleteReservations deletes the reservations of the run, whose approximate total is used only to show progress.
+// deleteReservations deletes the IPAddress objects with which this run reserved addresses. The parameter total is used only to show progress.
 func deleteReservations(ctx context.Context, cp *check.ControlPlane, total int) {
 	var pages atomic.Int64
 	check.Concurrently(fillClientCount, func(client int) {

@@ -134,5 +134,5 @@ func ExpectCappedNodePortBand(ctx context.Context, cp *check.ControlPlane) {
 	bounds := newPortSample(fmt.Sprintf("node port range %d-%d", first, last), first, last, ports, nil)
 	check.InPart(bounds.recordBounds(), spec.AllocNodePortBandOffset)
 	bounds.expectReachesStaticBand()
-	check.Asserted() // count this as an assertion, because the framework tests on every response that no node port is in the lower band
+	check.Asserted() // package check has asserted on every response that no node port is in the lower band
 }

@@ -59,7 +59,7 @@ var networkPatterns = []*regexp.Regexp{
 	regexp.MustCompile(`((?:[[:xdigit:]]*:){2,}[[:xdigit:]]*)(?:\\*(/\d+))?`),
 }
 
-// networksIn searches inside each string of a JSON document, since network plugins keep lists and whole documents in annotations.
+// networksIn returns the IPs and CIDRs anywhere inside the strings of a JSON document, since network plugins keep lists and nested JSON in annotations.
 func networksIn(document []byte) (all []netip.Prefix) {
 	tokens := json.NewDecoder(bytes.NewReader(document))
 	for token, err := tokens.Token(); err == nil; token, err = tokens.Token() {

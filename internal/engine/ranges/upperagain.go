@@ -16,8 +16,8 @@ import (
 // upperReleaseCount is how many upper-band addresses are released: several, because a server may delay reuse of the latest ones.
 const upperReleaseCount = 8
 
-// largestFillInBandOrder returns the largest added ServiceCIDR whose upper band was allocated first and is full, or nil. It skips the
-// other ServiceCIDRs, so that a wrong offset in one of them does not prevent the test of the band order.
+// largestFillInBandOrder returns the largest added ServiceCIDR whose first allocations came from the upper band, and that had more allocations
+// than fit there, or nil. Skipping the other ServiceCIDRs keeps a wrong band offset in one of them from preventing the test of the band order.
 func largestFillInBandOrder(fills []*Filled) *Filled {
 	for _, f := range slices.Backward(fills) {
 		if len(f.sequentialAddrs) > unreservedCount && !slices.ContainsFunc(f.sequentialAddrs[:upperReleaseCount], f.bands.InStatic) {
@@ -27,9 +27,9 @@ func largestFillInBandOrder(fills []*Filled) *Filled {
 	return nil
 }
 
-// lowerAddressAfterRelease frees addresses in the full upper band of an added ServiceCIDR, and watches whether the server returns to that band. If
-// the server keeps using the lower band after ReuseLag, although a freed address can be requested explicitly, it returns the last address
-// that the server allocated. Otherwise it returns the zero Addr.
+// lowerAddressAfterRelease frees addresses in the full upper band of an added ServiceCIDR, and watches whether the server
+// returns to that band. A valid result shows a bug: the server still allocated that lower-band address after ReuseLag, although
+// it granted an explicit request for a freed address. In all other cases, the result is the zero Addr.
 func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.ControlPlane) (lower netip.Addr) {
 	ginkgo.GinkgoHelper()
 	owners := cp.AddressOwners(ctx, f.cidr)

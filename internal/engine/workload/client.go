@@ -21,7 +21,8 @@ import (
 // client is one API client of a workload. It sends one request at a time.
 type client struct {
 	*Run
-	id, server    int
+	id            int
+	serverIndex   int // the index in Run.servers of the API server that this client normally uses
 	random        *rand.Rand
 	services      []*ownedService
 	addedCIDRName string // the name of the ServiceCIDR that this client added, if any
@@ -32,7 +33,7 @@ type ownedService struct {
 	name        string
 	state       *serviceState
 	isGone      bool     // whether the Service does not exist
-	heldValues  []string // its cluster IPs or node ports, as the history names them
+	heldValues  []string // its cluster IPs or node ports, such as "10.96.0.5" or "node port 30080"
 	createdAt   time.Duration
 	lostRequest *lostRequest // the last request, if its outcome is unknown
 }
@@ -55,8 +56,8 @@ func (c *client) historyValue(own *ownedService) string {
 // send sends a request. died is true if the server was killed meanwhile, so that the outcome is unknown.
 func (c *client) send(ctx context.Context, method, path, kind, body string, options ...check.RequestOption) (a check.Response, o *history.Operation, died bool) {
 	ginkgo.GinkgoHelper()
-	cp := c.servers[c.server]
-	if from := c.now(); c.server == 0 && len(c.servers) > 1 && c.wasDown(from, from) {
+	cp := c.servers[c.serverIndex]
+	if from := c.now(); c.serverIndex == 0 && len(c.servers) > 1 && c.wasDown(from, from) {
 		cp = c.servers[1] // until the first server is back
 	}
 	o = &history.Operation{Client: c.id, Begin: c.now()}
@@ -97,10 +98,10 @@ func (c *client) sendRandomRequest(ctx context.Context) {
 	}
 	switch now := c.now(); {
 	case c.wasDown(now, now):
-		// Clients only read while a server restarts. kube-apiserver then compares all addresses and node ports with its Services,
-		// and exits after a minute if concurrent creates keep that repair from finishing. If it sees a Service before its IPAddress,
-		// re-creating the IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). It tries
-		// to write the node ports only four times within half a second (portallocator/controller/repair.go, lines 99-107).
+		// Clients only read while a server restarts. At startup, kube-apiserver repairs its records of addresses and node ports, and
+		// exits after a minute if concurrent creates keep the repair from finishing. If the IP repair sees a Service before its
+		// IPAddress, re-creating the IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263).
+		// The node port repair tries its write only four times within half a second (portallocator/controller/repair.go, lines 99-107).
 		c.startedRequestCount.Add(-1)
 		c.readRecentService(ctx)
 	case roll < 2:
@@ -297,7 +298,7 @@ func (c *client) readRecentService(ctx context.Context) {
 	c.read(ctx, names[c.random.IntN(len(names))])
 }
 
-// read gets a Service and records what it saw. It returns nil if the response has no Service.
+// read gets a Service and adds the response to the history. It returns nil if the response has no Service.
 func (c *client) read(ctx context.Context, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodGet, c.path(name), "", "")

@@ -80,8 +80,8 @@ func (s *Run) recordIPAddressEvents(ip string) {
 	}
 }
 
-// recreatedAddresses returns the addresses whose IPAddress was deleted and then created again, with a new UID, for a
-// Service that is gone. See check.ControlPlane.AddressObject.
+// recreatedAddresses returns the addresses whose IPAddress was deleted and then created again, with a new UID, for a Service
+// that is gone. The repair loop of kube-apiserver can do that if its cache is stale (see check.ControlPlane.AddressObject).
 func (s *Run) recreatedAddresses(ctx context.Context) (again []string) {
 	ginkgo.GinkgoHelper()
 	if !s.watchesIPAddresses {

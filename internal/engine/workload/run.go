@@ -55,11 +55,11 @@ type Run struct {
 	*Workload
 	servers         []*check.ControlPlane
 	startTime       time.Time
-	latestTimestamp atomic.Int64 // the last result of now
+	latestTimestamp atomic.Int64 // the last result of Run.now
 	duration        time.Duration
 	sentCount       int
 
-	startedRequestCount atomic.Int64 // requests started
+	startedRequestCount atomic.Int64
 	unansweredCount     atomic.Int64 // requests without a response
 	rangeFullCount      atomic.Int64 // requests rejected because the range was full
 	lowerBandCount      atomic.Int64 // dynamic allocations from the lower band
@@ -100,8 +100,8 @@ func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, serve
 }
 
 // isRequestable reports whether the given address or node port is one that clients request. Addresses of the added ServiceCIDR do not count.
-func (s *Run) isRequestable(register string) bool {
-	return slices.ContainsFunc(s.pools, func(p *valuePool) bool { return slices.Contains(p.requestable, register) })
+func (s *Run) isRequestable(value string) bool {
+	return slices.ContainsFunc(s.pools, func(p *valuePool) bool { return slices.Contains(p.requestable, value) })
 }
 
 // now returns the time since the run began. It is strictly increasing, whichever CPU reads the clock.
@@ -120,7 +120,7 @@ func (s *Run) execute(ctx context.Context, halfwayAction func()) {
 	ginkgo.GinkgoHelper()
 	clients := make([]*client, clientCount)
 	for i := range clients {
-		clients[i] = &client{Run: s, id: i, server: i % len(s.servers), random: rand.New(rand.NewPCG(s.servers[0].Rand().Uint64(), 0))}
+		clients[i] = &client{Run: s, id: i, serverIndex: i % len(s.servers), random: rand.New(rand.NewPCG(s.servers[0].Rand().Uint64(), 0))}
 	}
 	begun := s.now()
 	half := make(chan struct{})
@@ -205,7 +205,7 @@ func (s *Run) recordPossibleLeak(from time.Duration, registers ...string) {
 	}
 }
 
-// serviceKey returns the key under which the history tracks a Service. In linearizability testing, such a tracked variable is a register.
+// serviceKey returns the key under which the history tracks a Service. Package history calls each tracked Service, IP or node port a "register".
 func serviceKey(name string) string { return serviceKeyPrefix + name }
 
 const serviceKeyPrefix = "Service "

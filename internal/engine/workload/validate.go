@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Validate fails the given requirement unless the history is linearizable. One kind of violation is reported under AllocUpdateFreesWhenStored
-// instead: a wrong read of an IP or node port while an update is releasing it.
+// Validate fails requirement id unless the history is linearizable: some sequential order of the requests explains every response. One
+// violation is reported under AllocUpdateFreesWhenStored instead: a wrong read of an IP or node port while an update is releasing that value.
 func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, ip := range s.recreatedAddresses(ctx) {

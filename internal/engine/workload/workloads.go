@@ -32,7 +32,7 @@ type Workload struct {
 // valuePool is the set of cluster IPs or node ports that one allocator manages.
 type valuePool struct {
 	contains func(register string) bool
-	// requestable lists the values that clients request. They also request those in addedCIDRValues, which the server may reject.
+	// requestable lists the values that clients request. They also request addedCIDRValues, which are valid only while the added ServiceCIDR exists.
 	requestable, addedCIDRValues []string
 	// upperBand holds the values of the upper band. It is nil if the band is too large to be exhausted.
 	upperBand []string

@@ -80,7 +80,7 @@ func newAllocationRange(ctx context.Context, cp *check.ControlPlane, which plan.
 	return p
 }
 
-// occupy creates a Service that holds each given cluster IP or node port. If the server refuses one, it has leaked, and so is unavailable anyway.
+// occupy creates a Service for each given cluster IP or node port. Rejections are ignored, because a refused value has leaked and is unavailable anyway.
 func (p *allocationRange) occupy(ctx context.Context, values []writes.Value) {
 	for _, v := range values {
 		if p.serviceNameByValue[v] != "" {
@@ -140,7 +140,7 @@ func (p *allocationRange) awaitReleases(ctx context.Context, band []writes.Value
 	})
 }
 
-// allocateOnce sends a request, deletes its Service again, and returns the response and the values that came from this pool.
+// allocateOnce sends a request, deletes its Service again, and returns the response and the Service's values of p's kind (node port, IPv4 or IPv6).
 func (p *allocationRange) allocateOnce(ctx context.Context, requestCase plan.Case) (check.Response, []writes.Value) {
 	a := p.sendAllocatingCase(ctx, requestCase, p.freeValueSource.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
 	p.cleanUp(ctx)

@@ -131,8 +131,8 @@ func requirementsForConflict(v writes.Value, competitor *corev1.Service) []spec.
 	return ids(spec.APINodePortInUse, spec.APINodePortOwner)
 }
 
-// requirementsForDuplicate returns the result of requirementsForConflict, followed by the requirements of the likely cause of the duplicate.
-// The conflict requirements come first, because the report files a failure by its first requirement, and this one belongs under "conflicts".
+// requirementsForDuplicate returns the result of requirementsForConflict, followed by the requirements of the likely cause of the
+// duplicate. The order matters: a failure's first requirement selects its section of the report, and a duplicate belongs under "conflicts".
 func (t *experimentRun) requirementsForDuplicate(v writes.Value, owner, competitor *corev1.Service) []spec.ID {
 	breaks := requirementsForConflict(v, competitor)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
@@ -155,7 +155,7 @@ func (t *experimentRun) requirementsForDuplicate(v writes.Value, owner, competit
 	return breaks
 }
 
-// requirementsForUnstoredWrite returns the requirements that are broken if a write allocates or releases a value although it is not stored.
+// requirementsForUnstoredWrite returns the requirements that are broken if a write that is not stored, such as a dry run, allocates or releases v.
 func requirementsForUnstoredWrite(c plan.Case, v writes.Value) []spec.ID {
 	switch dryRun, create := c.Obstacle == plan.DryRun, c.Verb == plan.Create; {
 	case dryRun && c.Change == plan.Deletion:
@@ -172,8 +172,8 @@ func requirementsForUnstoredWrite(c plan.Case, v writes.Value) []spec.ID {
 	return ids(spec.APINodePortRefusedWhole, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
 }
 
-// requirementsForLeak returns the requirements that are broken if an IP or port is refused although no Service holds it. The report files a failure
-// by its first requirement, so one that it lists under "conflicts" comes first. The requirement of the changed field follows.
+// requirementsForLeak returns the requirements that are broken if an IP or port is refused although no Service holds it. A failure's first
+// requirement selects its section of the report, so a requirement of the section "conflicts" comes before the requirement of the changed field.
 func (t *experimentRun) requirementsForLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
 	c := t.cases[0]
 	if !c.Persists() {

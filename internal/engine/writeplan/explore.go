@@ -40,7 +40,7 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 		if failed == nil {
 			return true
 		}
-		// On a cluster in use, stop at the first bug, because each repetition may leak a value.
+		// On a cluster with real workloads, stop at the first bug, because each repetition may leak a cluster IP or node port.
 		if cp.InUse() || slices.ContainsFunc(failed.repeatedViolations, cp.FailsRun) {
 			return false
 		}

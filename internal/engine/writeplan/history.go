@@ -16,7 +16,7 @@ import (
 // writeSequence is a sequence of writes to a few Services that compete for cluster IPs and node ports.
 type writeSequence struct {
 	steps []plan.Step
-	// drawNextStep, if set, picks a further random step during the first run. It returns false once the history is long enough.
+	// drawNextStep, if set, picks a further random step during the first run. It returns false once the sequence is long enough.
 	drawNextStep func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
 	// checksOwnershipOnlyAtEnd postpones the test of who holds each IP and port until after the last step, which shortens the failure report.
 	checksOwnershipOnlyAtEnd bool

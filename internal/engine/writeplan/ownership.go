@@ -63,7 +63,7 @@ type competingRequest struct {
 	resemblance plan.Resemblance
 }
 
-// competingRequestsFor returns the ways for another Service to request v: all of them if the case sets EveryRival, or else one create, in rotation.
+// competingRequestsFor returns the ways for another Service to request v: all of them if the case sets EveryRival, or else the create that its Turn selects.
 func (t *experimentRun) competingRequestsFor(v writes.Value) (all []competingRequest) {
 	c := t.cases[0]
 	for _, requestCase := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {

@@ -90,8 +90,8 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 		if b[0].Lead == nil {
 			r.runBatch(ctx, b)
 		} else if t := r.runExperiment(ctx, b, false); len(t.newViolations)+len(t.repeatedViolations) > 0 {
-			// This write combines several changes. A bug is reported with the first case that shows it, and for stable baselines that case must not depend
-			// on the combination. So the write's main change (Lead) runs alone now, and the combined write runs again after all single writes.
+			// This write combines several changes. A bug is reported with the first case that shows it, and that case must not depend on the combination,
+			// or runs would not be comparable. So the main change (Lead) runs alone now, and the combined write runs again after all single writes.
 			single, composed := b[0].Unpacked()
 			r.runBatch(ctx, batch{single})
 			failed = append(failed, composed)
@@ -130,7 +130,7 @@ func (r *runner) versionSupports(c *plan.Change) bool {
 	})
 }
 
-// groupIntoBatches groups the cases that can share a Service because they do not change it. Each persisted case gets a separate batch.
+// groupIntoBatches groups the cases that can share a Service because they do not change it, such as dry runs. Every other case gets its own batch.
 func groupIntoBatches(cases []plan.Case) (all []batch) {
 	type group struct {
 		kind                  *plan.Kind

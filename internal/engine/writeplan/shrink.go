@@ -75,8 +75,8 @@ const (
 	maxShrinkTime     = 90 * time.Second
 )
 
-// shrink reports the new violations of run t, each with the simplest sequence of writes that shows it. It returns the simplest run that
-// showed a bug, whether new or not, or nil.
+// shrink reports the new violations of run t, each with the simplest sequence of writes that shows it. It returns the simplest
+// run that showed a reported bug, including a bug reported earlier, or nil if there is no such run.
 func (r *runner) shrink(ctx context.Context, t *experimentRun) *experimentRun {
 	left, deadline := maxShrinkVariants, time.Now().Add(maxShrinkTime)
 	if len(t.newViolations) > 0 && t.experiment.isComposed() && len(r.runExperiment(ctx, t.experiment, false).newViolations) == 0 {
@@ -139,8 +139,8 @@ func highestRequirementLevel(v check.Violation) (highest int) {
 	return highest
 }
 
-// requiredRejections is how often a valid request must be rejected, with fresh IPs and ports each time, to count as a bug, because another Service
-// may briefly hold one. If that affects 1% of a thousand cases, the chance of six rejections in a row is below check.FalseAlarm.
+// requiredRejections is how often a valid request must be rejected, with fresh IPs and ports each time, to count as a bug. Another Service may briefly
+// hold a requested value. If that happens to 1% of requests, the chance of six rejections in a row in any of a thousand cases is below check.FalseAlarm.
 const requiredRejections = 6
 
 // confirmAndReport reports the violations of run t: a wrong rejection only if it repeats in reruns, and any other violation at once.

@@ -14,14 +14,15 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// freeValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper (dynamic) band of each range. This worker
-// process may use only a small part of the lower (static) band, which a server that leaks values would soon exhaust.
+// freeValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper (dynamic) band of each range, because
+// each parallel test process has only a small share of the lower (static) band, and a server that leaks values would soon exhaust that share.
 type freeValueSource struct {
 	cp *check.ControlPlane
 	// valuesToAvoid holds the values that were in use at the last listing of Services, and the values drawn since then.
 	valuesToAvoid map[writes.Value]bool
-	// sharedPort is the node port for the cases in which TCP and UDP share one. It is reserved, because kube-apiserver releases such a port twice
-	// (releaseAllocatedResources in pkg/registry/core/service/storage/alloc.go). The second release would free it even if another Service had it by then.
+	// sharedPort is the node port for the cases that use one number for TCP and UDP: 0 until chosen, and -1 once abandoned. It is
+	// reserved, because kube-apiserver releases such a port twice (releaseAllocatedResources in
+	// pkg/registry/core/service/storage/alloc.go). The second release would free the port even if another Service had taken it by then.
 	sharedPort int32
 	// skipRefusedPorts makes drawPort test each port first. It is set after a suspicious rejection, because no list of Services shows leaked ports.
 	skipRefusedPorts bool
@@ -97,8 +98,8 @@ func (s *freeValueSource) drawPort(ctx context.Context, e *plan.Env) int32 {
 	}
 }
 
-// draw returns a random value that is probably free and was not drawn before. It skips the values of the owner Service, which may be nil or
-// newer than s.valuesToAvoid, because requesting a value that the Service already holds would change nothing.
+// draw returns a random value that is not in s.valuesToAvoid, and so is probably free. It also skips the values of owner (which may
+// be nil): they may be missing from s.valuesToAvoid, and requesting a value that the Service already holds would change nothing.
 func (s *freeValueSource) draw(ctx context.Context, owner *corev1.Service, random func() writes.Value) writes.Value {
 	for range 2 {
 		for i := 0; i < 256 && s.valuesToAvoid != nil; i++ {

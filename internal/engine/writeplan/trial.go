@@ -26,7 +26,7 @@ type experimentRun struct {
 	experiment experiment
 	// cases are the writes to one Service, called the owner. Afterward, other Services request its values to test which are still allocated.
 	cases []plan.Case
-	// isThorough makes the run wait for a release, and distinguish a cluster IP that was never released from one that was allocated again.
+	// isThorough makes the run wait for a released value to become free, and tell a cluster IP that was never released from one that was allocated again.
 	isThorough bool
 	restarted  bool // whether the API server has restarted since the owner was created
 
@@ -107,7 +107,7 @@ func (t *experimentRun) recordAddressUIDs(ctx context.Context) {
 	}
 }
 
-// validWrite returns the write that c requests, without the obstacle (such as a dry run) that keeps it unstored. It is nil if a server may reject it.
+// validWrite returns the write that c requests, ignoring c.Obstacle (such as a dry run). It returns nil if a server may reject even that write.
 func (t *experimentRun) validWrite(c plan.Case) *writes.Write {
 	c.Obstacle = plan.None
 	request, err := c.Request(t.manifest, t.env)
@@ -120,8 +120,8 @@ func (t *experimentRun) validWrite(c plan.Case) *writes.Write {
 	return nil
 }
 
-// awaitCache waits until the API server's watch cache has this version of svc. kube-apiserver first tries an update on the cached object,
-// and allocates a second time if that was stale.
+// awaitCache waits until the API server's watch cache has this version of svc. kube-apiserver first tries an update on the
+// cached object, and allocates IPs and node ports a second time if that object was stale.
 func (t *experimentRun) awaitCache(ctx context.Context, svc *corev1.Service) {
 	t.cp.Do(ctx, http.MethodGet, t.cp.Path(svc.Name), "", nil, check.Query("resourceVersion", svc.ResourceVersion))
 }
@@ -263,7 +263,7 @@ func (t *experimentRun) valuesRequestedBy(c plan.Case, manifest *corev1.Service)
 	return values
 }
 
-// verifyExistence returns the Service under test after the writes, or nil after an expected deletion. ok is false if it wrongly exists or is missing.
+// verifyExistence returns the Service under test after the writes, or nil if it is gone. ok is false if the Service is wrongly present or wrongly gone.
 func (t *experimentRun) verifyExistence(ctx context.Context) (_ *corev1.Service, ok bool) {
 	c, a := t.cases[0], t.cp.Get(ctx, t.manifest.Name)
 	if c.Verb == plan.StatusPatch && a.Service != nil { // no document promises that a status patch removes a finalizer, so try a normal patch
