@@ -17,13 +17,13 @@ type Addresses struct {
 // maxRecordedAddresses is the size of a /20. Longer lists would bloat the report.
 const maxRecordedAddresses = 1 << 12
 
-// RecordAddresses adds allocated addresses to the evidence. The parameter words summarizes them, and the parameter concurrent counts the leading
-// addresses that were allocated concurrently. For more than 4096 addresses, or a CIDR with more than 31 host bits, only the summary is kept.
-func RecordAddresses(name, words string, cidr netip.Prefix, addresses []netip.Addr, concurrent int) {
+// RecordAddresses adds allocated addresses to the check's evidence, with a one-line summary. The first `concurrent` addresses were
+// allocated by concurrent requests. For more than 4096 addresses, or a CIDR with more than 31 host bits, only the summary is kept.
+func RecordAddresses(name, summary string, cidr netip.Prefix, addresses []netip.Addr, concurrent int) {
 	if current == nil {
 		return
 	}
-	e := Evidence{Name: name, Value: words}
+	e := Evidence{Name: name, Value: summary}
 	if bits := cidr.Addr().BitLen() - cidr.Bits(); bits <= 31 && len(addresses) <= maxRecordedAddresses {
 		e.Addresses = &Addresses{ServiceCIDR: cidr.String(), Concurrent: concurrent, Offsets: []int{}}
 		base := new(big.Int).SetBytes(cidr.Masked().Addr().AsSlice())

@@ -20,7 +20,7 @@ import (
 // admission returns the known effects of the cluster's admission control, or nil if it has none.
 func admission() *candidate.Admission { return setup.admission }
 
-// servicePerFeature returns one Service per optional feature, to see what admission control does to it. The first Service uses none.
+// servicePerFeature returns Services for probing admission control: first a basic Service, and then one for each of several optional features.
 func servicePerFeature() []serviceWithFeature {
 	return []serviceWithFeature{
 		{"", Service("trial")},

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// AssertAbout records a result for requirement id alone, and the check continues. Pass the failure message, or "" if id is met.
+// AssertAbout passes requirement id if failure is "", and otherwise fails id with that message. The check continues. An id that cannot be tested is ignored.
 func AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	As("").AssertAbout(id, failure)

@@ -24,9 +24,9 @@ type casePoller struct {
 	timedOutPrechecks map[int][]candidate.Outcome
 	// mayPassByChance marks the cases that failed an earlier poll, and so need more requests to confirm a pass.
 	mayPassByChance []bool
-	// stages holds each case's progress: precheck passed, all requests passed, or confirmed. It is nil for up to manyCasesThreshold cases.
+	// stages holds each case's progress: precheck passed, all requests passed, or confirmed. It is nil unless there are more than manyCasesThreshold cases.
 	stages []pollStage
-	// isAnyNodeLagging cheaply tests whether a node has yet to apply the change. It is nil if all cases must be sent to find out.
+	// isAnyNodeLagging cheaply tests whether some node's proxy has yet to apply the awaited change. The field is nil if all cases must be sent to find out.
 	isAnyNodeLagging func() bool
 	// elapsed is how long the wait had lasted when the current poll began. hasTestedFirewall limits the early firewall test to one per wait.
 	elapsed           time.Duration
@@ -74,8 +74,8 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 	return outcomes, failed, r.Relapses
 }
 
-// awaitUnless sends the cases until they all pass, the time limit expires, or the predicate known returns true. It returns the last outcomes.
-// The result failed is nil on success, and otherwise holds all the cases as they were last sent.
+// awaitUnless sends the cases until they all pass, the time limit expires, or the predicate known returns true. It returns the last outcomes. On
+// failure, the result failed holds all the cases as last sent, even those that passed. Both slices are nil if Case.superseded ended the wait.
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.markStep(what, cases)
@@ -244,12 +244,12 @@ func (p *casePoller) sendPrechecks(ctx context.Context, cases []int) (silent map
 	if len(cases) == 0 || p.virtual { // timeouts cost nothing on a virtual clock
 		return nil, nil
 	}
-	scouts := elementsAt(p.probes, cases)
-	for k := range scouts {
-		scouts[k].Count, scouts[k].Timeout, scouts[k].Wire = 1, p.precheckTimeout, ""
+	prechecks := elementsAt(p.probes, cases)
+	for k := range prechecks {
+		prechecks[k].Count, prechecks[k].Timeout, prechecks[k].Wire = 1, p.precheckTimeout, ""
 	}
 	silent = map[int][]candidate.Outcome{}
-	for k, os := range p.Send(ctx, scouts...) {
+	for k, os := range p.Send(ctx, prechecks...) {
 		i := cases[k]
 		still, ok := p.cases[i].Want.recheckExpectation()
 		switch {

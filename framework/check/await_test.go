@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		want := NotBy(podNamed("backend"))
 		want.Silent = false
 		net.ExpectWithin(ctx, "the Service is deleted", 5*time.Second, Case{From: Host("node-0"), To: serviceVIP, Want: want})
-		gomega.Expect(requests).To(gomega.Equal(1 + 2*want.Shots)) // one preliminary request (the scout), then want.Shots each for the poll and the confirmation
+		gomega.Expect(requests).To(gomega.Equal(1 + 2*want.Shots)) // one precheck request, then want.Shots each for the poll and the confirmation
 	}, wantResult{verdict: Conformant})
 
 	declareCheck("fails such a case if a backend answers after a timeout", func(ctx context.Context, net *Network) {
@@ -114,10 +114,10 @@ var _ = ginkgo.Describe("a wait with many cases", func() {
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 		net.virtual, fakeCandidate.nextClusterIPs = false, []string{"10.96.0.9"}
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			switch scout := p.Count == 1 && p.Repeats == 0; {
+			switch precheck := p.Count == 1 && p.Repeats == 0; {
 			case p.To.Addr() != serviceVIP.Addr():
 				return fakeCandidate.respondWithoutProxy(p)
-			case p.To.Port() == 1, p.To.Port() == 2 && scout:
+			case p.To.Port() == 1, p.To.Port() == 2 && precheck:
 				return outcomeWith(candidate.Dropped)
 			}
 			return answerFrom(pod.Name)

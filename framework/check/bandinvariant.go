@@ -18,12 +18,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// bandInvariant verifies that dynamic cluster IPs and node ports come from the upper (dynamic) band of their range while that band has room. It counts
-// every value that might be in use as taken, so it cannot verify the last few values. Checks that fill a band cover those.
+// bandInvariant verifies that dynamic cluster IPs and node ports come from the upper (dynamic) band of their range while that band has room. It
+// counts every value that might be in use as taken, so it detects nothing once the band looks nearly full. Checks that fill a band cover that case.
 type bandInvariant struct {
 	cp    *ControlPlane
 	pools []*bandedPool
-	// rangesChanged is set once the check has written an IPAddress or a ServiceCIDR.
+	// rangesChanged is set if the cluster has additional ServiceCIDRs, or the check has written a ServiceCIDR or IPAddress. Cluster IPs are then not verified.
 	rangesChanged atomic.Bool
 	// maxPendingAllocations is an upper bound on the number of addresses or ports that are held by writes in flight, or leaked by failed writes.
 	maxPendingAllocations atomic.Int64

@@ -55,7 +55,7 @@ func (n *Network) noteNonFirstPorts(svc *corev1.Service) {
 
 // requirement returns the requirement that promises that the path works.
 func (p trafficPath) requirement() spec.ID {
-	// Blame a path that is optional to serve, unless a pod failed on a Service's non-first port: that may be the only sign that the proxy mixes up ports.
+	// An optional path has its own SHOULD. But if a pod fails on a Service's second or later port, the proxy may be mixing up ports, which is not optional.
 	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.isNonFirstPort) {
 		return id
 	}
@@ -108,8 +108,8 @@ func (n *Network) pathWorksPartly(c *Case, outcomes []candidate.Outcome) bool {
 		!c.Want.Silent && len(outcomes) > 0 && !allOutcomesMatch(outcomes, isAnsweredByPod) && (works || slices.ContainsFunc(outcomes, isAnsweredByPod))
 }
 
-// mayBeBrokenPath reports whether a broken path could explain the failure of a case: the path uses an optional feature,
-// and has not worked in this check, or only in part.
+// mayBeBrokenPath reports whether a broken path could explain the failure of a case: the path uses UDP or a destination other than a
+// cluster IP, and this check has not yet seen the path work, or has seen only some requests on it answered.
 func (n *Network) mayBeBrokenPath(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.pathStatus(c)

@@ -57,7 +57,7 @@ func groupIntoRows(cases []Case, outcomes [][]candidate.Outcome) []tableRow {
 	return mergeRows(rows, func(a, b *tableRow) bool { return slices.Equal(a.clients, b.clients) }, func(into, from *tableRow) { into.destinations = append(into.destinations, from.destinations...) })
 }
 
-// mergeRows merges rows that have the same result and satisfy the predicate, using the join callback. A merged row takes the position of its first member.
+// mergeRows merges rows that have the same result and for which alike is true. join adds the later row to the earlier row, which keeps its position.
 func mergeRows(rows []tableRow, alike func(a, b *tableRow) bool, join func(into, from *tableRow)) (folded []tableRow) {
 	for i := range rows {
 		r := &rows[i]

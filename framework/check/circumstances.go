@@ -20,7 +20,7 @@ func (r *running) noteFailureSettings(failures []Outcome) {
 	}
 }
 
-// maxIndividualCreates is the most Services that a check creates one by one. A check that creates more is taking a statistical sample.
+// maxIndividualCreates is the number of creates above which an allocation check is assumed to take a random sample, whose values vary between runs.
 const maxIndividualCreates = 8
 
 // usedSettings returns the non-default settings that the check has used in Services and EndpointSlices. The result many is true if the check

@@ -47,7 +47,7 @@ func placeholderIfEmpty[T ~string](list []T) []T {
 
 func (s *Setup) claims(feature string) bool { return s.claim().Allows(feature, spec.Default()) }
 
-// Claims reports whether the check may use an optional feature that it does not itself test. If so, the report records the use.
+// Claims reports whether the implementation supports an optional feature that the check uses but does not test. If so, the report records the use.
 func (cp *ControlPlane) Claims(feature string) bool {
 	if !isClaimed(feature) {
 		return false
@@ -84,7 +84,7 @@ func testsFeature(d *Declaration, feature string) bool {
 	return d != nil && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
 }
 
-// needClaimed ends the check as not applicable if it is about to use a feature that the candidate does not claim.
+// needClaimed ends the check as not applicable if it is about to use a feature that the implementation does not claim to support.
 func needClaimed(features []string) {
 	ginkgo.GinkgoHelper()
 	for _, f := range features {
@@ -211,7 +211,7 @@ func (n *Network) noteFeatureAddresses(feature string, addresses ...string) {
 	}
 }
 
-// unclaimedPrerequisite returns the feature or declaration that case c needs and the implementation lacks, or "" if c can be tested.
+// unclaimedPrerequisite returns the feature (such as UDP) or declared behavior (such as hairpin) that case c needs and the implementation lacks, or "".
 func (n *Network) unclaimedPrerequisite(c *Case) string {
 	if i := slices.IndexFunc(n.featuresOfCase(c), func(f string) bool { return !isClaimed(f) }); i >= 0 {
 		return n.featuresOfCase(c)[i]
@@ -318,15 +318,15 @@ func (n *Network) isNodeAddress(a netip.Addr) bool {
 // declaresHairpinFor reports whether the implementation declares that a backend can reach itself through the Service address a.
 func (n *Network) declaresHairpinFor(a netip.Addr) bool {
 	n.mu.Lock()
-	virtual := n.usedClusterIPs[a.String()]
+	isClusterIP := n.usedClusterIPs[a.String()]
 	n.mu.Unlock()
-	virtual = virtual || slices.ContainsFunc(n.plane.ServiceCIDRs(), func(cidr netip.Prefix) bool { return cidr.Contains(a) })
+	isClusterIP = isClusterIP || slices.ContainsFunc(n.plane.ServiceCIDRs(), func(cidr netip.Prefix) bool { return cidr.Contains(a) })
 	served := n.Declared(spec.Hairpin)
-	return served == "every-address" || served == "cluster-ip" && virtual
+	return served == "every-address" || served == "cluster-ip" && isClusterIP
 }
 
-// Watcher returns a client for observing whether a node has applied a change. It normally returns the given client. If that is a host-network client, which the
-// proxy does not serve or the cluster forbids, it returns a client pod on the same node. The check may already be using that pod.
+// Watcher returns a client for observing whether a node has applied a change. That is the given client, unless it uses the host network and the proxy
+// does not serve such clients or the cluster forbids them. The result is then a client pod on the same node, which the check may already be using.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) {

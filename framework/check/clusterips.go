@@ -13,9 +13,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// FreeClusterIPs returns n free addresses of the given family, which the check may request, release and request again. They
-// come from this worker process's share of the Service CIDR's lower (static) band, from which neither the server nor another check
-// allocates. A check never gets the same address twice. Once the share is used up, the addresses come from RandomClusterIP.
+// FreeClusterIPs returns n free addresses of the given family, which the check may request, release and request again. They come
+// from this worker process's share of the Service CIDR's lower (static) band, which no other check uses, and which the server uses
+// last. A check never gets the same address twice. Once the share is used up, the addresses come from RandomClusterIP.
 func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFamily, n int) (free []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	cidr := cp.configuredCIDR(family)
@@ -55,8 +55,8 @@ func (cp *ControlPlane) workerClusterIPs(cidr netip.Prefix) []netip.Addr {
 	return append(fresh, reused...)
 }
 
-// RandomClusterIP returns a random address of the Service CIDR's dynamic band, without asking the server. Another Service may have it or
-// get it at any time. It suits checks that need many addresses or may leak them, and that tolerate a rejection.
+// RandomClusterIP returns a random address of the Service CIDR's upper (dynamic) band, without asking the server, so another Service may have
+// the address or get it at any time. Use this method in checks that need many addresses or may leak them, and that tolerate a rejection.
 func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
 	b := BandsOf(cp.configuredCIDR(family))
@@ -83,7 +83,7 @@ func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.
 	return ip, response
 }
 
-// configuredCIDR is like CIDROf, but also works if the cluster has additional ServiceCIDR objects.
+// configuredCIDR returns the API server's configured Service CIDR of the family. Unlike CIDROf, it also works if the cluster has additional ServiceCIDRs.
 func (cp *ControlPlane) configuredCIDR(family corev1.IPFamily) netip.Prefix {
 	ginkgo.GinkgoHelper()
 	cidrs := cp.lease.ServiceCIDRs()

@@ -20,8 +20,8 @@ func (d *Declaration) Ranges() (fixedCIDRs bool, nodePorts string) {
 
 // NotApplicableWithout reports whether lacking a capability makes a check not applicable, as opposed to not tested.
 func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {
-	_, binds := adviceByCapability[c]
-	// A capability without advice on how to get it is a trait of the implementation, so the check does not apply. Also, kube-proxy's metrics do not apply to
-	// other proxies, and ServiceCIDRs cannot be managed without their API.
-	return !binds || c == spec.ProxyMetrics && !what.Has(spec.KubeProxy) || c == spec.ManageServiceCIDRs && !what.Has(spec.ServiceCIDRAPI)
+	_, obtainable := adviceByCapability[c]
+	// adviceByCapability lists what a better test environment could provide. Any other capability, such as being kube-proxy, describes
+	// the implementation. Also, kube-proxy's metrics do not apply to other proxies, and ServiceCIDRs cannot be managed without their API.
+	return !obtainable || c == spec.ProxyMetrics && !what.Has(spec.KubeProxy) || c == spec.ManageServiceCIDRs && !what.Has(spec.ServiceCIDRAPI)
 }

@@ -17,9 +17,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// Converge asserts that the cluster's controllers reconcile a change in time. The parameter what names it. A busy machine can starve
-// controllers and kubelets, so after a timeout Converge creates a minimal pod and Service, and extends the wait by the time that the pod
-// takes to appear in an EndpointSlice. On a virtual clock, it advances the clock by bound and evaluates the assertions once.
+// Converge asserts that the cluster's controllers reconcile a change in time. The parameter what names the change. A busy machine can
+// starve controllers and kubelets, so after a timeout Converge creates a minimal pod and Service, and extends the wait by the time that
+// the pod takes to appear in an EndpointSlice. On a virtual clock, it advances the clock by bound and evaluates the assertions once.
 func (n *Network) Converge(ctx context.Context, what string, bound time.Duration, assertions func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	if n.virtual {

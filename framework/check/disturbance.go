@@ -16,7 +16,7 @@ import (
 
 // exposure records what is needed to tell whether an outside event, such as an API server outage or a deleted namespace, disturbed a check.
 type exposure struct {
-	// mayHaveHitOutage is set after a watch, a transport error, a 403 or a 5xx.
+	// mayHaveHitOutage is set after a transport error, a 403 or a 5xx, and after any watch, because a watch can break off after its 200 response.
 	mayHaveHitOutage  atomic.Bool
 	deletedNamespaces sync.Map // the namespaces that the check itself has deleted
 	writes            writeLog
@@ -51,7 +51,7 @@ func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	return evidence
 }
 
-// leaseUsage returns which outside interference could have affected the check so far: an API server outage, or the deletion of its namespaces.
+// leaseUsage returns what to examine for outside interference: whether to look for an API server outage, and which namespaces should still exist.
 func (cp *ControlPlane) leaseUsage(failed bool) candidate.Use {
 	use := candidate.Use{Failed: failed, Outage: cp.exposure.mayHaveHitOutage.Load() || failed && cp.traffic}
 	cp.mu.Lock()
@@ -93,8 +93,8 @@ func (r *running) isUndisturbed() bool {
 	return r.cp.disturbance(r.cp.leaseUsage(true)) == ""
 }
 
-// noteGoroutineFailure records that a goroutine of the check has ended early. If it is the first to do so, and the check is neither
-// inconclusive nor disturbed yet, its failure is confirmed: it counts even if other goroutines later make the check inconclusive.
+// noteGoroutineFailure records that a goroutine of the check has ended early. The first such failure counts even if other goroutines
+// later make the check inconclusive, provided that the check was not already inconclusive or disturbed by an outside event.
 func (r *running) noteGoroutineFailure() {
 	first := false
 	note(func(l *ledger) { first, l.goroutineFailed = !l.goroutineFailed && r.unknown == "", true })

@@ -10,8 +10,8 @@
 //		Expect(check.Field(svc, "spec.clusterIP")).NotTo(BeEmpty())
 //	})
 //
-// Options such as [Needs], [DualStack], [OnEachServiceCIDR] and [Exclusive] say what the check requires. A check never knows on
-// which tier it runs. Checks run concurrently, each in a namespace that is cleaned up afterwards.
+// Options such as [Needs], [DualStack], [OnEachServiceCIDR] and [Exclusive] say what the check requires. A check never knows in
+// which kind of environment (--tier) it runs. Checks run concurrently, each in a namespace that is cleaned up afterwards.
 //
 // # The names that most checks need
 //
@@ -34,9 +34,8 @@
 //
 // # Testing traffic
 //
-// [Network.Expect] leaves out the cases that the claim or the environment rules out. It also runs controls: requests with a known
-// result, which tell a dropped request from a broken client. A "shot" in an exported name is one request, and the "candidate" is the
-// implementation under test.
+// [Network.Expect] leaves out the cases that need an unclaimed feature or something that the environment lacks. It also runs controls: requests with a known
+// result, which tell a dropped request from a broken client. A "shot" in an exported name is one request, and the "candidate" is the implementation under test.
 //
 // # Outcomes
 //

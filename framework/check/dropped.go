@@ -13,8 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// failIfAlwaysDropped fails the check's first requirement if the server drops a write on every retry, but responds to another (control) write in between. To
-// drop is to close the connection or stream, as when a handler panics. The parameter err is the error of the first try.
+// failIfAlwaysDropped fails the check's first requirement if the server drops a write on every retry, but responds to a different, harmless write
+// in between. To drop a request is to close its connection or stream, as when a handler panics. The parameter err is the error of the first try.
 func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, request string, resend func() error) {
 	ginkgo.GinkgoHelper()
 	dropped := func(err error) bool {

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// findDuplicateAllocations looks for a repeated cluster IP or node port among the last Services that an inconclusive check
-// created. That is a violation even if the check ended before comparing them, and even if a second attempt passes.
+// findDuplicateAllocations looks for a repeated cluster IP or node port among the last Services that an inconclusive check created.
+// A duplicate is a violation even if the check ended before comparing the Services, and even if the check passes when retried.
 func (cp *ControlPlane) findDuplicateAllocations() (findings []Finding) {
 	holders := map[string]string{}
 	for _, svc := range cp.journal.lastCreatedServices() {

@@ -76,7 +76,7 @@ func markLostSYNsDropped(outcomes, controls []candidate.Outcome) []candidate.Out
 	return outcomes
 }
 
-// synRetransmitDelay is how long TCP waits before it first retransmits a SYN. A control request that took this long may have stalled while connecting.
+// synRetransmitDelay is how long TCP waits before it first retransmits a SYN. A request that took this long may have stalled while connecting.
 const synRetransmitDelay = time.Second
 
 // overlapInTime reports whether two requests were in flight at the same time, give or take a second.
@@ -85,8 +85,8 @@ func overlapInTime(a, b candidate.Outcome) bool {
 	return a.Start.Before(b.Start.Add(b.Duration+slack)) && b.Start.Before(a.Start.Add(a.Duration+slack))
 }
 
-// stablePodAddress returns the address of a pod that only receives control requests, so the check's changes do not affect it.
-// It has the IP family of the parameter like. The pod is not on the client's node, because most backends are not either.
+// stablePodAddress returns the address of a pod that backs no Service, so the check's changes do not affect requests to it. The address has
+// the IP family of the parameter like. If there are several nodes, the pod is not on the client's node, because most backends are not either.
 func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, like netip.AddrPort) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	node := n.otherNode(from)

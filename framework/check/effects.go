@@ -11,7 +11,8 @@ import (
 // LoadBalancers declares that the check has at most n Services at a time for which the implementation provisions a real load balancer.
 func LoadBalancers(n int) Option { return func(d *Declaration) { d.loadBalancers = n } }
 
-// LoadBalancersOn returns how many load balancers the check requests at a time from the described implementation.
+// LoadBalancersOn returns how many real load balancers the check has at a time. It returns 0 if the run may not provision any
+// (what.Careful), if the implementation has no provider, or if a traffic check of load balancers is skipped because no provider is declared.
 func (d *Declaration) LoadBalancersOn(what *candidate.Description) int {
 	provider := what.Declarations[spec.LoadBalancers]
 	if d.loadBalancers == 0 || what.Careful || provider == "none" || provider == "" && d.Traffic && testsFeature(d, spec.FeatureLoadBalancer) {
@@ -20,7 +21,8 @@ func (d *Declaration) LoadBalancersOn(what *candidate.Description) int {
 	return d.loadBalancers
 }
 
-// Effects says what other workloads could notice when the check runs on a cluster, apart from its load balancers.
+// Effects lists how running the check could disrupt other workloads. The load balancers that the check provisions are counted by LoadBalancersOn
+// instead. The result is nil for a cluster with real workloads, because there the suite skips disruptive checks and blocks unsafe requests.
 func (d *Declaration) Effects(what *candidate.Description, serviceCIDR string) (all []string) {
 	if inUse(what) {
 		return nil
@@ -45,8 +47,8 @@ func (d *Declaration) Effects(what *candidate.Description, serviceCIDR string) (
 	return all
 }
 
-// keepsDNS reports whether an exclusive check leaves the cluster's DNS Service in place. A check of a fixed CIDR smaller than a
-// /24 does not, because it needs every address.
+// keepsDNS reports whether a check that has the Service CIDR to itself leaves the cluster's DNS Service in place. A check of a fixed CIDR smaller than
+// a /24 needs every address, so it deletes that Service. The result is false for checks that share the CIDR, although they never delete the Service.
 func (d *Declaration) keepsDNS(serviceCIDR string) bool {
 	if !d.exclusive || d.withoutDNS {
 		return false

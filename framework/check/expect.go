@@ -41,7 +41,7 @@ type Case struct {
 	Unconnected bool
 	// ToExternalIP says that To is in spec.externalIPs. It is needed only if the Service was written without Expose or Change.
 	ToExternalIP bool
-	// Essential marks a case that the requirement cannot be tested without. Decides, if set, is the requirement that the case tests; see About.
+	// If none of the Essential cases can run, the requirement is not tested. Decides, if set, is the requirement that the case tests instead of the check's.
 	Essential bool
 	Decides   spec.ID
 	// Circumstances are conditions of the test that no API object shows. Known deviations can match them. Their Go type is not a stable API.
@@ -83,8 +83,8 @@ func (n *Network) ExpectNow(ctx context.Context, what string, cases ...Case) [][
 	return n.ExpectWithin(ctx, what, 0, cases...)
 }
 
-// ExpectWithin is like Expect, with a custom time limit. A case has no outcomes if it was left out, because it needs
-// something that is not claimed or not available, or if its failure counted against another requirement.
+// ExpectWithin is like Expect, with a custom time limit. The result is nil for a case that was skipped because it needs something
+// unclaimed or unavailable, and for a case whose failure counted against another requirement.
 func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Duration, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	s, all := n.selectCases(cases), make([][]candidate.Outcome, len(cases))
@@ -213,7 +213,7 @@ func (n *Network) verifyUnansweredClients(ctx context.Context, cases []Case, out
 }
 
 // verifyExternalRoute verifies that each external client that got no answer from an external IP can reach its node at
-// candidate.Witness, an address in the same network. A firewall between them may drop traffic to unassigned networks.
+// candidate.Witness, an address in the same network. A firewall between client and node may drop traffic to unassigned networks.
 func (n *Network) verifyExternalRoute(ctx context.Context, unanswered []Case) {
 	ginkgo.GinkgoHelper()
 	if !n.description.Witnesses {
@@ -278,7 +278,7 @@ func (n *Network) verifyClientConnectivity(ctx context.Context, cases []Case, ma
 	Record("controls", "in %d attempts, a client reached a pod (%s) at its pod IP and could not connect to a closed port", len(probes)/2, pods[0].Name)
 }
 
-// controlAddress returns the pod's IP and BackendPort, as the target of a control request. The parameter like selects the IP family.
+// controlAddress returns the pod's IP and BackendPort, for a connectivity test that bypasses Services. The parameter like selects the IP family.
 func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	family := familyOf(like)
@@ -334,8 +334,8 @@ func isFromUnexpectedResponder(o candidate.Outcome) bool {
 
 const closedPort = 9
 
-// controlPod returns a target for control requests: a pod of the check that serves the protocol on BackendPort, on a different node from
-// the client. It starts one if necessary. A pod shared with other checks is unsuitable, because the network may isolate namespaces.
+// controlPod returns a target for testing connectivity without a Service: a pod of the check that serves the protocol on BackendPort, if possible not
+// on the client's node. It starts such a pod if necessary. A pod shared with other checks is unsuitable, because the network may isolate namespaces.
 func (n *Network) controlPod(ctx context.Context, from candidate.Client, protocol corev1.Protocol, mayBePooled bool) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	own := n.nodeOf(from)

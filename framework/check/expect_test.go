@@ -176,7 +176,7 @@ func (s *scriptedCandidate) ControlPlane(context.Context, candidate.Request) (ca
 	return nil, candidate.Unavailable("data planes only")
 }
 
-// DataPlane resets the script for each check.
+// DataPlane resets the fake's pods, traffic responses and counters for each check.
 func (s *scriptedCandidate) DataPlane(context.Context, candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

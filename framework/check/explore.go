@@ -6,7 +6,7 @@ import (
 )
 
 // Exploring marks a check that searches for bugs at random, for the duration in Setup.Explore. Such checks run only if that field is set,
-// and then no other checks run. They are not in the catalogue, so other runs and certificates do not count them as missing.
+// and then no other checks run. Exploring checks are not in the catalogue, so other runs and certificates do not count them as missing.
 func Exploring() Option { return func(d *Declaration) { d.exploring = true } }
 
 // Explore calls the callback, once per round, until it returns false or Setup.Explore has elapsed. Each round must delete its Services.

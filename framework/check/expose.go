@@ -36,8 +36,8 @@ func (n *Network) ExposeApart(ctx context.Context, service func() *corev1.Servic
 	return nil
 }
 
-// freshIPAttempts is how many Services ExposeApart may create to get a cluster IP that the check has not used. Each failed attempt keeps
-// a reused address taken, so it is enough to exceed the number of addresses that any check releases.
+// freshIPAttempts is how many Services ExposeApart may create to get a cluster IP that the check has not used. Each failed attempt
+// leaves its Service holding the reused address, so the limit only has to exceed the number of addresses that any check releases.
 const freshIPAttempts = 20
 
 func (n *Network) trackService(svc *corev1.Service) *corev1.Service {

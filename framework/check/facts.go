@@ -66,8 +66,8 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 	return f
 }
 
-// notePassedCases records which kinds of case passed, so that generated known deviations do not cover them. If the assertion failed,
-// the parameter failed holds all the cases as they were last sent.
+// notePassedCases records which kinds of case passed, so that known deviations generated from this run do not match those kinds. The parameter
+// failed is nil if the assertion passed, and otherwise holds all the cases as last sent. confirmed is false if the cases were sent only once.
 func (n *Network) notePassedCases(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
 	var buffer []candidate.Outcome
 	for i, seen := range outcomes {
@@ -95,7 +95,7 @@ func (n *Network) withModeledRoute(c *Case, f func(*recap.Route)) {
 	})
 }
 
-// outcomePredicates wraps c.Want so that failure analysis (package recap) can ask if an outcome would pass. buffer is scratch space, one per request.
+// outcomePredicates lets failure analysis (package recap) ask whether c would pass if all requests had a given outcome. buffer has one slot per request.
 func (c *Case) outcomePredicates(buffer []candidate.Outcome) recap.Expectation {
 	always := func(w *Want) func(candidate.Outcome) bool {
 		return func(o candidate.Outcome) bool {
@@ -189,7 +189,7 @@ func wrongValueKind(v reflect.Value, m types.GomegaMatcher, want bool) string {
 	return either(!v.IsValid() || (list || v.Kind() == reflect.String) && v.Len() == 0, bug.Missing, bug.WrongValue)
 }
 
-// Kind sets the kind of wrong result if the matcher does not imply it. See `observed` in docs/reference/known-deviations.md.
+// Kind sets the kind of wrong result, such as bug.Leaked, if the matcher implies none. See `observed` in docs/reference/known-deviations.md.
 func (s *Subject) Kind(observed string) *Subject {
 	s.kind = observed
 	return s

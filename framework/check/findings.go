@@ -55,14 +55,14 @@ func NeedClaimed(ids ...spec.ID) {
 	}
 }
 
-// KnownToBreak reports whether a failure of the requirement in the running check is a known deviation, which needs no diagnosis.
+// KnownToBreak reports whether the known deviations (expected failures) list requirement id for the running check. Such a failure needs no diagnosis.
 func KnownToBreak(id spec.ID) bool {
 	return current != nil && slices.ContainsFunc(setup.KnownDeviations[id], func(glob string) bool {
 		return spec.MatchesCheck(spec.Glob(glob), current.declared.Name)
 	})
 }
 
-// mayStopAtKnownFailure reports whether a wait may end early. The check must be known to fail, be past its set-up, and use the default time limit.
+// mayStopAtKnownFailure reports whether a wait may end early: the check must be known to fail its only requirement, be past setup, and use the default limit.
 func (n *Network) mayStopAtKnownFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
@@ -115,7 +115,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	return n.observations(what, waited, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
-// Glance sends the cases once, without polling or testing the network. Its results can explain a failure, but must not be the only evidence of one.
+// Glance sends the cases once, without polling or testing the network. Use the results to explain a failure, never to establish one.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.selectCases(cases)

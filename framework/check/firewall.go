@@ -56,8 +56,8 @@ func (p *casePoller) verifyNoFirewallEarly(ctx context.Context) {
 	p.verifyNoFirewall(ctx, cases, outcomes)
 }
 
-// noteOpenPath remembers that a client's UDP traffic reaches the node ports of a node. A later control request cannot always prove that, because
-// it needs an ICMP error. Linux sends each client only one error per second (net.ipv4.icmp_ratelimit), and failing probes use that up.
+// noteOpenPath remembers that a client's UDP traffic reaches the node ports of a node. Probing an unused port later cannot always prove that, because
+// the proof is an ICMP error. Linux sends each client only one error per second (net.ipv4.icmp_ratelimit), and failing probes use up that allowance.
 func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {
 	if n.description.Tier != "cluster" {
 		return
@@ -76,7 +76,7 @@ func (n *Network) udpNodePortKey(p *candidate.Probe) candidate.Probe {
 	return candidate.Probe{From: p.From, To: netip.AddrPortFrom(p.To.Addr(), 0)}
 }
 
-// controlProbesPerPath returns control probes for each network path that c relies on. A path is open if a probe is answered or refused.
+// controlProbesPerPath returns probes that bypass Services, for each network path that c relies on. A path is open unless all its probes time out.
 func (n *Network) controlProbesPerPath(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
 	ginkgo.GinkgoHelper()
 	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: udpRetransmissions}

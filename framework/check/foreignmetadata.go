@@ -88,7 +88,7 @@ func (f *foreignMetadata) isKeySetByCheck(key string) bool {
 	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return containsWord(body, key) })
 }
 
-// ownsFinalizer reports whether a check added the finalizer: it is one of the suite's, or a check from another module has sent it.
+// ownsFinalizer reports whether a check added the finalizer: either this suite defines the finalizer, or a check from another Go module has sent it.
 func (f *foreignMetadata) ownsFinalizer(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -336,8 +336,8 @@ func (f *foreignMetadata) noteReleased(s *serviceState) {
 	}
 }
 
-// isReleasePending reports whether a rejection may be due to an address or port of a Service that was just deleted. kube-apiserver releases these
-// only after the Service is gone, in the request that removes the last finalizer. "Range is full" counts only if mayFill is set.
+// isReleasePending reports whether a rejection may be due to an address or port of a Service that was just deleted. kube-apiserver releases these only
+// after the Service is gone, in the request that removes the last finalizer. "Range is full" counts only if the check may exhaust the range (mayFill).
 func (f *foreignMetadata) isReleasePending(request, rejection []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

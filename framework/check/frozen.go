@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The text formats in this file must not change. It parses the messages in older reports, which lack structured outcomes, and
+// The text formats in this file must not change. The file parses the messages in older reports, which lack structured outcomes, and
 // it formats the lines that the `symptom` regular expressions in users' known-deviations files match.
 
 // impliedOutcomes derives the outcome of each requirement from the other fields of a result whose Outcomes is empty.

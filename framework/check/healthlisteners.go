@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// OVN-Kubernetes closes a health check node port only if externalTrafficPolicy becomes Cluster, or if the Service still has the
-// port when it is deleted (pkg/node/healthcheck_service.go). After a change of type, the port would stay bound on every node. A
-// check still detects that bug, but its cleanup then releases the port, by creating and deleting a Service of the same name.
+// OVN-Kubernetes closes a health check node port only if externalTrafficPolicy becomes Cluster, or if the Service still has the port
+// when it is deleted (pkg/node/healthcheck_service.go). After a change of type, the port would stay bound on every node. A check
+// still detects that bug, but the check's cleanup then releases the port, by creating and deleting a Service of the same name.
 
 // healthCheckPortState records the last healthCheckNodePort of a Service, and whether an update has ever removed that port from the Service.
 type healthCheckPortState struct {

@@ -23,7 +23,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// invariants compares every Service that a check writes or reads with what a correct API server would store (package writes), in every check.
+// invariants runs in all checks. It compares the responses to writes and GETs of single Services with what a correct API server would store (package writes).
 type invariants struct {
 	cp             *ControlPlane
 	cluster        writes.Cluster
@@ -38,7 +38,7 @@ type invariants struct {
 type trackedService struct {
 	stored   *corev1.Service // the Service as currently stored; nil if unknown
 	lastSeen *corev1.Service // the last version seen, which may be outdated
-	// requirementIfChanged is the requirement that is violated if a read returns a Service that differs from stored. The last write sets it.
+	// requirementIfChanged is violated if a read returns something other than stored. It depends on the last request: after a dry run, it is APIDryRunUpdate.
 	requirementIfChanged spec.ID
 	// A write that got no response never counts as ended, because the server may still store it.
 	begunWriteCount, endedWriteCount int

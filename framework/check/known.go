@@ -19,7 +19,7 @@ func KnownBug(id spec.ID, f bug.Facts) bool {
 	return anyKnownBug(func(k bug.Known) bool { return k.Typed() && (k.Own || k.Names(id)) && k.Covers(id, f) })
 }
 
-// KnownInAnyForm reports whether a requirement has a known deviation that describes no specific bug, so any failure may match it.
+// KnownInAnyForm reports whether requirement id has a known deviation without a bug.Pattern, so that any kind of failure may match that deviation.
 func KnownInAnyForm(id spec.ID) bool {
 	return setup.KnownBugs == nil && KnownToBreak(id) || anyKnownBug(func(k bug.Known) bool { return !k.Typed() && k.Requirement == id })
 }

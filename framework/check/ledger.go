@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// ledger records what the running check has shown about each of its requirements. A requirement passes only if an assertion
-// about it ran, and none of the cases that are essential to it was skipped.
+// ledger records what the running check has shown about each of its requirements. A requirement passes only if an assertion about it
+// ran, and no assertion had to skip all of its essential cases (see Essential).
 type ledger struct {
 	mu sync.Mutex
 	// blockRequirements are the requirements that the current block of assertions (a Deciding call) tests. It is empty outside such blocks.
@@ -103,9 +103,9 @@ func markSetUpFinished() { note(func(l *ledger) { l.pastSetUp = true }) }
 // violated and the check ends: the requirements of earlier blocks pass, and those of later blocks get no verdict. A failure
 // outside of Deciding counts against all of the check's requirements, except those declared with Aside.
 //
-// In a check that uses Deciding, a requirement passes only if one of its blocks made an assertion. If the check uses the Aside option,
-// assertions outside any block also count. Other requirements are reported as not tested. A block is skipped if the check declares all of
-// its requirements, and none is claimed or in the core profile, on which every check may rely. Do not call Deciding inside Concurrently.
+// In a check that uses Deciding, a requirement passes only if one of its blocks made an assertion. If the check uses the Aside option, assertions
+// outside any block also count. Other requirements are reported as not tested. A block is skipped if each of ids is declared by the check, is not
+// claimed by the implementation, and is outside the core profile, on which every check may rely. Do not call Deciding inside Concurrently.
 func Deciding(assertions func(), ids ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	if current != nil && len(ids) > 0 && !slices.ContainsFunc(ids, func(id spec.ID) bool {
@@ -150,7 +150,7 @@ func Probing(id spec.ID, assertions func()) {
 	}
 }
 
-// markReassigned is for failed cases that are blamed on requirement id. It saves the requirements under test in each case's Formerly field.
+// markReassigned is for failed cases blamed on id instead of the requirements under test. It saves the latter in Formerly, as earlier releases blamed them.
 func (r *running) markReassigned(id spec.ID, cases []verdict.Case) []verdict.Case {
 	for i := range cases {
 		if !cases[i].Met && !slices.Contains(r.requirementsUnderTest(), id) {

@@ -30,7 +30,7 @@ func (n *Network) PodsLive(ctx context.Context) {
 	}
 }
 
-// firstEndedPod returns the first started pod that belongs to the namespace and has no Pod object in the Running phase.
+// firstEndedPod returns the first element of started that is in the namespace but has no Running Pod in objects.
 func firstEndedPod(objects []corev1.Pod, started []candidate.Pod, namespace string) (candidate.Pod, bool) {
 	for _, p := range started {
 		running := slices.ContainsFunc(objects, func(o corev1.Pod) bool { return o.Name == p.Name && o.Status.Phase == corev1.PodRunning })

@@ -19,7 +19,7 @@ import (
 // LoadBalancerSettings returns a copy of the class and annotations with which a Service gets a load balancer from the
 // implementation. Either may be nil. Expose and Change add them to a Service that becomes a LoadBalancer without a class.
 //
-// It ends the check as not tested if the run may not provision load balancers.
+// LoadBalancerSettings ends the check as not tested if the run may not provision load balancers.
 func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]string) {
 	ginkgo.GinkgoHelper()
 	if n.description.Careful {

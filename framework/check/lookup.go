@@ -162,7 +162,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 	ginkgo.GinkgoHelper()
 	within, cache := Bounded(n.Patiently(bound)), cacheDetector{lookups: lookups, lastWrongAnswers: make([]candidate.Resolution, len(lookups))}
 	var got []candidate.Resolution
-	// ask sends every lookup the given number of times, and reports whether all answers were right. It stores a wrong answer in the variable got.
+	// ask sends every lookup the given number of times, and reports whether all answers were right. In got, wrong answers take precedence.
 	ask := func(times int) bool {
 		for batch := max(1, maxConcurrentQueries/max(1, len(lookups))); times > 0; times -= batch {
 			queries := slices.Repeat(lookups, min(times, batch))

@@ -35,7 +35,7 @@ func emptyAnswer(answer candidate.Said) candidate.Resolution {
 	return candidate.Resolution{Said: answer}
 }
 
-// resolverWithWorkingControl returns a resolver that answers the control query correctly, and every other query with answer.
+// resolverWithWorkingControl returns a resolver that resolves kubernetes.default.svc, and responds to every other query with answer.
 func resolverWithWorkingControl(answer candidate.Resolution) func(candidate.Question) candidate.Resolution {
 	return func(q candidate.Question) candidate.Resolution {
 		if q.Name == controlQueryName {

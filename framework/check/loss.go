@@ -72,7 +72,7 @@ func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outco
 	}
 }
 
-// onlyFewRequestsLost reports whether only a few requests timed out, and the others met the expectation.
+// onlyFewRequestsLost reports whether the timeouts of a case deserve a retry. Normally they must be few, and the other requests must meet the expectation.
 func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 	rest := slices.DeleteFunc(slices.Clone(outcomes), func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	lost := len(outcomes) - len(rest)
@@ -102,9 +102,9 @@ func mayBeLostInBurst(outcomes []candidate.Outcome) bool {
 	return len(outcomes) <= retryBatchSize && Dropped().Met(outcomes)
 }
 
-// mayBeICMPRateLimited reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux
-// sends a peer about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such
-// errors. The previous poll, or another check with the same client, may have used up all of them.
+// mayBeICMPRateLimited reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux sends a peer
+// about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such errors. The previous poll, or
+// another check with the same client, may have used up that allowance.
 func mayBeICMPRateLimited(c *Case, outcomes []candidate.Outcome) bool {
 	return c.Want.ConnectionRefused && allOutcomesMatch(outcomes, func(o candidate.Outcome) bool { return isRefused(o) || o.Result == candidate.Dropped })
 }

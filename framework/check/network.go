@@ -93,7 +93,7 @@ func (n *Network) OwnNodes() candidate.NodeOwner {
 // proxies have caught up. Call the returned function to end the section.
 func (n *Network) Aside() (end func()) { return n.journal.aside() }
 
-// WithoutControllers stops the endpoint controllers, runs the callback, and restarts them. Keep the callback short, because all checks share them.
+// WithoutControllers stops the endpoint controllers, runs the callback, and restarts them. Keep the callback short: all checks share the controllers.
 func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
 	n.journal.obstruct("the check restarts the endpoint controllers")
@@ -106,7 +106,8 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	endCheckOnError(own.StartControllers(ctx), "start the endpoint controllers")
 }
 
-// Declared returns the implementation's choice for a behavior d that Kubernetes leaves open: as a claimed profile requires, else as declared, else "".
+// Declared returns the value, such as "drop", of a behavior d that Kubernetes leaves open, or "" if the implementation declares
+// none. A value that a claimed profile requires overrides the declared value.
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
 	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.description.Declarations[d] != "every-address" {
@@ -223,7 +224,7 @@ func (n *Network) borrowSharedPod(ctx context.Context, node string) candidate.Po
 	return lent
 }
 
-// SetReady makes the pod ready or unready. If the pod is terminating, it must have been started with an explicit name.
+// SetReady makes the pod ready or unready. A terminating pod must have been started with an explicit name, so that it is not from the shared pool.
 func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 	ginkgo.GinkgoHelper()
 	n.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// unreachableFromRouter replaces the result Unreachable if an unassigned address gives the same error, which shows that the proxy did not send it.
+// unreachableFromRouter replaces the result Unreachable if an unassigned address gives the same error, so the error is not from the proxy.
 const unreachableFromRouter candidate.Result = "unreachable, like any unassigned address"
 
 // unassignedIPv4 and unassignedIPv6 are addresses for documentation (RFC 5737, RFC 3849), which no host has.

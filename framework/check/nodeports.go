@@ -67,8 +67,8 @@ func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
 	return cp.unusedNodePorts(ctx)[0]
 }
 
-// RequestUnusedNodePort calls the callback with a lower-band port that no Service has, and returns the port and the response. It skips ports
-// that the server has leaked. Unlike FreeNodePorts, it does not try the port first, so it suits checks that test requesting a port.
+// RequestUnusedNodePort calls request with a port of the lower (static) band that no Service has, and returns the port and the response. It moves on to
+// the next port if the server has leaked one. Unlike FreeNodePorts, it sends no trial request first, so it suits checks that test requesting a port.
 func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(port int) Response) (port int, response Response) {
 	ginkgo.GinkgoHelper()
 	unused := cp.unusedNodePorts(ctx)
@@ -145,7 +145,7 @@ func (cp *ControlPlane) workerNodePorts() (own []int32) {
 	return own
 }
 
-// workerPortsIn returns the ports of a range that no other process or shard of the run uses, in random order.
+// workerPortsIn returns this worker process's share of a range of ports or address offsets, in random order. No other process or shard of the run gets them.
 func (cp *ControlPlane) workerPortsIn(ports spec.PortRange) []int32 {
 	return cp.workerPortsInShard(setup.Beside, ports)
 }

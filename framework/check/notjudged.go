@@ -64,7 +64,7 @@ var adviceByCapability = map[spec.Capability]string{
 	spec.Kubelet:               "--tier kind or cluster",
 }
 
-// SlowAsked reports whether the run asks for slow checks, so that this one may take minutes.
+// SlowAsked reports whether the running check may take minutes: the run includes slow checks, and is not limited to what the MUSTs need (Setup.Essential).
 func SlowAsked() bool { return setup.Slow && !setup.Essential }
 
 // SmokeAsked reports whether the run is a smoke test, in which time matters more than depth.
@@ -96,7 +96,7 @@ func NeedOtherServiceCIDR(which, format string, args ...any) {
 	LeaveUnjudged(strings.TrimSpace(ByAnotherRange+" "+which), format, args...)
 }
 
-// NeedSlow ends the check as not tested, unless the run asks for slow checks. For a check that only adds depth to others, see Deepens.
+// NeedSlow ends the check as not tested, unless the run asks for slow checks. If faster checks test the same requirement, see Deepens.
 func NeedSlow(format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	if setup.Slow {
@@ -114,7 +114,7 @@ func LeaveUnjudged(by, format string, args ...any) {
 	ginkgo.Skip(fmt.Sprintf(format, args...))
 }
 
-// cannot ends the check as not tested or not applicable, as described by a *candidate.UnavailableError.
+// cannot ends the check because the environment cannot provide something. err, a *candidate.UnavailableError, selects "not tested" or "not applicable".
 func cannot(err error) {
 	ginkgo.GinkgoHelper()
 	u := candidate.AsUnavailable(err)
@@ -145,8 +145,8 @@ func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
 	return slices.ContainsFunc(d.versions, func(v string) bool { return v != "" }) && spec.UnreadableVersion(what.Version)
 }
 
-// missingCapabilityOutcome returns the outcome of check d if the implementation lacks a capability for it, and that capability. If none is missing, the state
-// is verdict.Held (passed), unless d depends on a Kubernetes version that is unknown.
+// missingCapabilityOutcome returns the outcome of check d if the implementation lacks a capability that d needs, and the missing capability.
+// The state verdict.Held (passed) means that d can run: nothing is missing, and d does not depend on an unknown Kubernetes version.
 func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
 	missing := slices.DeleteFunc(slices.Clone(d.needs), what.Has)
 	if len(missing) == 0 && d.needsUnknownVersion(what) {

@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Kubernetes does not promise that a node intercepts traffic from its own pods and processes to an external IP. If an implementation does
-// not, even for a plain Service, it fails one SHOULD requirement, and all other assertions skip that path. If it does, every requirement
-// applies on that path, because the documentation says how a node routes the traffic that it accepts.
+// Kubernetes does not promise that a node intercepts traffic from its own pods and processes to an external IP. An implementation that
+// ignores such traffic even for a plain Service fails one SHOULD requirement, and all other assertions skip that path. If the traffic
+// is intercepted, every requirement applies to it, because the documentation says how a node routes the traffic that it accepts.
 
 // optionalPaths maps each path that an implementation need not serve to the SHOULD requirement that covers it, for any protocol.
 var optionalPaths = map[trafficPath]spec.ID{

@@ -164,7 +164,7 @@ func (x *serviceExchange) send(body []byte) (response *http.Response, text []byt
 	}
 }
 
-// otherWriterActive is set if a controller has written to the most recently created Service.
+// otherWriterActive is set when another writer adds metadata to an existing Service, and cleared when a wait for such a write times out.
 var otherWriterActive atomic.Bool
 
 // readAfterOtherWriter reads the Service. If a controller is adding metadata to new Services, it first waits for that write,
@@ -213,7 +213,7 @@ func keepForeignFinalizers(kind types.PatchType, body []byte, now *serviceState,
 		return bytes.Replace(body, []byte(`"remove","path":"/metadata/finalizers"`), append([]byte(`"add","path":"/metadata/finalizers","value":`), mustJSON(others)...), 1)
 	}
 	return editMember(body, "metadata", func(metadata []byte) []byte {
-		// Add a resourceVersion to a merge patch, because a controller may change the finalizers meanwhile. A PUT may omit it on purpose, so it gets none.
+		// Add a resourceVersion to a merge patch, because a controller may change the finalizers meanwhile. A PUT may omit the field on purpose.
 		if kind == types.MergePatchType && !resourceVersionPattern.Match(metadata) {
 			metadata = editMember(metadata, "resourceVersion", func([]byte) []byte { return mustJSON(now.version) })
 		}
@@ -235,7 +235,7 @@ func (x *serviceExchange) awaitDeletion(leaving []*serviceState) bool {
 		bound = maxReleaseDelay
 	}
 	for _, s := range leaving {
-		// Skip a Service that is not being deleted. A response to DELETE cannot show that, because DeleteCollection omits deletionTimestamp.
+		// Skip a Service that is not being deleted. After a DELETE, skip none, because the response of DeleteCollection omits deletionTimestamp.
 		if !s.heldByForeignFinalizers && x.request.Method != http.MethodDelete {
 			continue
 		}

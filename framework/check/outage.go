@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// writeLog keeps a check's last writes before its first unanswered request, or before its end. If the API server turns
-// out to have gone down, one of these writes may be the cause.
+// writeLog keeps a check's latest write, and stops recording at the first request that gets no response. If that request is a write,
+// the preceding write is kept too, if recent. If the API server turns out to have gone down, one of these writes may be the cause.
 type writeLog struct {
 	mu            sync.Mutex
 	writeCount    int

@@ -109,8 +109,8 @@ func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Cases: lines, Incidental: incidental, SetUp: setUp})
 		}
 	}
-	if behind := r.setUpRequirementToBlame(r.requirementsUnderTest()); end.State == verdict.Violated && behind != "" {
-		add(behind, end.Evidence, r.cases, false, true)
+	if setUpID := r.setUpRequirementToBlame(r.requirementsUnderTest()); end.State == verdict.Violated && setUpID != "" {
+		add(setUpID, end.Evidence, r.cases, false, true)
 	} else if other := r.otherBehaviorToBlame(); end.State == verdict.Violated && other != "" {
 		add(other, end.Evidence, r.markReassigned(other, r.cases), false, false)
 	} else if end.State == verdict.Violated {
@@ -124,8 +124,8 @@ func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 	return all
 }
 
-// otherBehaviorToBlame returns the requirement that all failed probes clearly violate, if it is in a different group (spec.Behavior) from
-// the one under test, or else "". For example, a session affinity check may see a remote endpoint respond despite a Local traffic policy.
+// otherBehaviorToBlame returns a requirement that the failed probes clearly violate, if its group (spec.Behavior) is not the group
+// under test, or else "". For example, a session affinity check may see a remote endpoint respond despite a Local traffic policy.
 func (r *running) otherBehaviorToBlame() spec.ID {
 	failed := (&Outcome{Observations: r.cases}).Facts(false)
 	id := failed[0].Evident()
@@ -191,14 +191,14 @@ func (r *running) setUpRequirementToBlame(subject []spec.ID) spec.ID {
 
 // setUpRequirementOf returns the requirement that the set-up of the given requirements relies on (Requirement.SetUp). It returns ""
 // if any of them has no SetUp that the run can test.
-func setUpRequirementOf(subject []spec.ID) (behind spec.ID) {
+func setUpRequirementOf(subject []spec.ID) (setUpID spec.ID) {
 	for _, id := range subject {
-		behind = spec.Default().Get(id).SetUp
-		if behind == "" || !setup.canTest(behind) {
+		setUpID = spec.Default().Get(id).SetUp
+		if setUpID == "" || !setup.canTest(setUpID) {
 			return ""
 		}
 	}
-	return behind
+	return setUpID
 }
 
 // changeWatcher is a transport that marks the set-up phase of an API check as finished at its first update, patch or deletion.

@@ -11,7 +11,7 @@ import (
 // Outcome is what one run of a check has shown about one requirement. Its Go type is not a stable API.
 type Outcome = verdict.Outcome
 
-// Recorded returns an outcome for each requirement. If Outcomes is empty, as in older reports, it derives them from the other fields.
+// Recorded returns an outcome for each requirement. If Outcomes is empty (all passed, or the report is old), they are derived from the other fields.
 func (r *Result) Recorded() []Outcome {
 	if len(r.Outcomes) > 0 {
 		return r.Outcomes

@@ -29,7 +29,7 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 		return 0
 	}
 	// A node that the check added gets no extra time: the baseline Service could trigger a resync that hides the bug under test. If that node serves
-	// the baseline Service late, the check is inconclusive. If it never does, the failure stands, because that could be the bug itself.
+	// the baseline Service late, the check is inconclusive. If the node never serves it, the failure stands, because that could be the bug itself.
 	own := slices.ContainsFunc(lagging, func(node string) bool { return !n.isSharedNode(node) })
 	bound := within
 	if othersPass || own {

@@ -17,17 +17,17 @@ const realTimeLimit = 50 * time.Millisecond
 
 var _ = ginkgo.Describe("the pace of nodes", func() {
 	plain := netip.MustParseAddrPort("10.96.0.9:80")
-	// served sets up the fake nodes. Every node serves the Service under test, but the node in the parameter last does so only once caughtUp
-	// returns true. The first callback selects the nodes that serve the baseline Service, which measures their latency.
-	served := func(net *Network, last string, follows func(node string) bool, caughtUp func() bool) {
+	// served sets up the fake nodes. Every node serves the Service under test, but slowNode does so only once caughtUp returns true.
+	// servesBaseline selects the nodes that serve the trivial Service with which the suite measures their latency.
+	served := func(net *Network, slowNode string, servesBaseline func(node string) bool, caughtUp func() bool) {
 		net.virtual = false
 		fakeCandidate.nextClusterIPs = []string{plain.Addr().String()}
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			sender, _, _ := strings.Cut(p.From.Pod.Name, "-client-") // a shared client pod is named after its node
 			switch {
-			case p.To == serviceVIP && (p.From.Node != last || caughtUp()):
+			case p.To == serviceVIP && (p.From.Node != slowNode || caughtUp()):
 				return answerFrom("backend")
-			case p.To == plain && follows(sender):
+			case p.To == plain && servesBaseline(sender):
 				for _, pod := range fakeCandidate.pods {
 					if strings.HasPrefix(pod.Name, "pace") {
 						return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: BackendPort}

@@ -108,9 +108,9 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 	return s
 }
 
-// clientFor returns the client that stands in for the given one in this environment, or an Omission if there is none. The host network of
-// another node can stand in for a missing external client, but only for a node port with externalTrafficPolicy Cluster. A proxy
-// may apply that policy to traffic from nodes even if the Service says Local.
+// clientFor returns the client that stands in for the given one in this environment, or an Omission if there is none. The host
+// network of another node can stand in for a missing external client, but only for a node port with externalTrafficPolicy Cluster.
+// Local cannot be tested that way, because a proxy may treat traffic from nodes as if the policy were Cluster.
 func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *Omission) {
 	if from.Node != "" && Restricted(candidate.NoHostNetwork) {
 		return from, new(omissionForRestriction(candidate.NoHostNetwork))
@@ -131,9 +131,9 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	}
 	recordOmission(missing)
 	n.mu.Lock()
-	anyPolicy := n.hasClusterPolicy[int32(to.Port())]
+	clusterPolicy := n.hasClusterPolicy[int32(to.Port())]
 	n.mu.Unlock()
-	if node != "" && from.Address == 0 && anyPolicy && n.description.Has(spec.TwoNodes) && !Restricted(candidate.NoHostNetwork) {
+	if node != "" && from.Address == 0 && clusterPolicy && n.description.Has(spec.TwoNodes) && !Restricted(candidate.NoHostNetwork) {
 		return Host(n.otherNode(Host(node))), nil
 	}
 	return from, &missing
@@ -183,7 +183,7 @@ func (n *Network) WithinClaims(cases ...Case) []Case {
 	return s.cases
 }
 
-// recordLeftOut records the cases that an assertion leaves out. If none that tests its requirements remains, they count as not tested.
+// recordLeftOut records the cases that an assertion skips. If no essential case remains, the requirements under test are not tested or not applicable.
 func (n *Network) recordLeftOut(s *caseSelection) {
 	ginkgo.GinkgoHelper()
 	if len(s.omitted) == 0 {

@@ -68,9 +68,9 @@ func (s *Setup) Each() iter.Seq2[*Declaration, string] {
 	}
 }
 
-// SerialOn reports whether the check must run alone. The first argument is the Service CIDR that the check runs on, and the second is the cluster's CIDR.
-func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
-	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
+// SerialOn reports whether no other check may run at the same time. serviceCIDR is the CIDR that the check runs on, and clusterServiceCIDR is the cluster's.
+func (d *Declaration) SerialOn(serviceCIDR, clusterServiceCIDR string) bool {
+	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, clusterServiceCIDR) == OwnRange
 }
 
 // Scheduling reports whether the check should start early because it is long (Long), and whether it needs its own control plane (Exclusive).

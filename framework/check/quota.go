@@ -44,8 +44,8 @@ func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
 // QuotaName is the name of the ResourceQuota that checks create. A rejection by any other quota is caused by the environment.
 const QuotaName = "conformance"
 
-// quotaRejection returns an error if the response is a rejection by one of the cluster's existing ResourceQuotas. It may be temporary: a
-// new quota has no status yet, and usage lags behind deletions. Only the message identifies such a 403, which lists no causes.
+// quotaRejection returns an error if the response is a rejection by one of the cluster's existing ResourceQuotas. The rejection may be
+// temporary: a new quota has no status yet, and usage lags behind deletions. Only the message identifies such a 403, which lists no causes.
 func quotaRejection(response []byte) error {
 	var err apierrors.StatusError
 	_ = json.Unmarshal(response, &err.ErrStatus) // a body that is not a Status is not a rejection

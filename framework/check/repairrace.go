@@ -14,8 +14,8 @@ import (
 )
 
 // If a write allocates a cluster IP for a Service that was created in the same second, kube-apiserver's repair loop may release the address
-// (syncIPAddress in ipallocator/controller/repairip.go, v1.37.1). Another Service can then get the same address, and loses it when the first Service
-// releases it. Dedicated checks and known deviations cover that bug. This file keeps all other checks from triggering it.
+// (syncIPAddress in ipallocator/controller/repairip.go, v1.37.1). A second Service can then get the same address, whose allocation is lost when
+// the first Service is deleted. Dedicated checks and known deviations cover that bug. This file keeps all other checks from triggering it.
 
 type withoutDelayKey struct{}
 
@@ -42,7 +42,7 @@ func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFami
 	test(WithoutDelay(ctx), make([]string, n-len(static)))
 }
 
-// AwaitNextSecond waits until the second in which a Service was created has passed, so that a timed write need not wait (see WithoutDelay).
+// AwaitNextSecond waits until the second in which a Service was created has passed, so that the next write is not delayed (see WithoutDelay).
 func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service) {
 	if !cp.Simulated() {
 		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.base+cp.Path(svc.Name), nil)

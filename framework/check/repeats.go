@@ -21,7 +21,7 @@ func AlreadyFailed() []spec.ID {
 	return setup.Failed()
 }
 
-// SharedTriggers adds to the list, shared by all checks, of minimal settings known to cause a failure, and returns it. The types are not a stable API.
+// SharedTriggers extends and returns the run-wide list of triggers: minimal Service settings known to cause a failure. The types are not a stable API.
 func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	if setup.Triggers == nil {
 		return nil
@@ -70,8 +70,8 @@ func requirementsBlamedFor(c *Case) (ids []spec.ID) {
 	}
 	note(func(l *ledger) {
 		ids = current.requirementsUnderTest()
-		if behind := setUpRequirementOf(ids); behind != "" && !l.pastSetUp && !l.usedDeciding {
-			ids = []spec.ID{behind}
+		if setUpID := setUpRequirementOf(ids); setUpID != "" && !l.pastSetUp && !l.usedDeciding {
+			ids = []spec.ID{setUpID}
 		}
 	})
 	return ids

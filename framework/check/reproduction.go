@@ -107,7 +107,7 @@ func protobufToJSON(data []byte) []byte {
 // nameSuffixPattern matches the numeric suffix in the names of objects that a loop creates.
 var nameSuffixPattern = regexp.MustCompile(`-[0-9]+\b`)
 
-// commands returns up to the given number of kubectl commands, oldest first: the writes, and the reads after the last one. Loops
+// commands returns up to the given number of kubectl commands, oldest first: the writes, and the reads after the last write. Loops
 // are collapsed. If there are still too many, the middle is left out, because the setup matters as much as the end.
 func (j *journal) commands(limit int) []string {
 	j.mu.Lock()

@@ -268,7 +268,7 @@ func isForbiddenOutcome(allowed []string, o *candidate.Outcome, own netip.Addr) 
 	return o.Pod.Name != "" && !slices.Contains(allowed, name) && !slices.Contains(allowed, name+source)
 }
 
-// violatedDistribution returns the distribution over pods (each pod, or one pod) that the expectation requires and the observed outcomes violate, or "".
+// violatedDistribution returns EachPod if want needs every pod to answer and some did not, OnePod if want needs a single pod and several answered, or "".
 func violatedDistribution(want *Want, count int, answers, observed []candidate.Outcome) transcript.Spread {
 	if len(answers) < 2 {
 		return ""

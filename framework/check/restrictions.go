@@ -25,7 +25,7 @@ func omissionForRestriction(r candidate.Restriction) Omission {
 	return Omission{Path: r.Cases(), Reason: r.Cause(), TestedBy: ByUnrestricted, code: verdict.Restricted}
 }
 
-// Restricted reports whether the cluster has restriction r. If so, the check must skip the affected cases, and the report lists the omission.
+// Restricted reports whether the cluster has restriction r, such as NoHostNetwork. If so, the report lists an omission, and the check must skip those cases.
 func Restricted(r candidate.Restriction) bool {
 	if !admission().Restricts(r) {
 		return false

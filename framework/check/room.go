@@ -22,8 +22,8 @@ const headroomFactor = 3
 // Backends declares that the check runs up to n pods per node on a two-node cluster. Use it only if n exceeds candidate.UsualBackends.
 func Backends(n int) Option { return func(d *Declaration) { d.backends = n } }
 
-// PreferExclusive is like Exclusive if the candidate can provide a dedicated control plane. Otherwise, as on a cluster with
-// real workloads, the check shares the control plane, so it must be correct and harmless alongside other clients.
+// PreferExclusive gives the check a dedicated control plane if the environment can provide one. Otherwise, as on a cluster with real
+// workloads, the check shares the control plane, so it must be correct and harmless alongside other clients.
 func PreferExclusive() Option { return func(d *Declaration) { d.exclusive = true } }
 
 // sharesInstead reports whether the check uses PreferExclusive, but must share the control plane because c cannot provide a dedicated one.

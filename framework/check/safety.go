@@ -18,8 +18,8 @@ import (
 // byDisposable is the advice on how to run a check that could affect other workloads.
 const byDisposable = "--allow-disruptive, or --disposable for a test cluster"
 
-// Disruptive keeps a check from running on clusters with real workloads. reason says what it does: "it floods the proxy with updates". It
-// is needed only for risks that no single API request reveals, because unsafe requests are blocked on such clusters anyway.
+// Disruptive keeps a check from running on clusters with real workloads. reason says what the check does: "it floods the proxy with updates".
+// The option is needed only for risks that no single API request reveals, because unsafe requests are blocked on such clusters anyway.
 func Disruptive(reason string) Option { return func(d *Declaration) { d.disruptive = reason } }
 
 // inUse reports whether the cluster has real workloads: others use it, and it is not marked as disposable.
@@ -48,7 +48,6 @@ func toleratesLongestNames(what *candidate.Description) bool {
 	return !inUse(what) && (what.ProxyMode != "nftables" || hasVersion(proxy, ">=1.37"))
 }
 
-// withheldBecause completes the reason why a check or request was blocked as unsafe.
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
 func blockedAsUnsafeOutcome(reason string) Outcome {

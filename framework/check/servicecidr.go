@@ -28,7 +28,7 @@ func ServiceCIDR(name string, cidrs ...string) []byte {
 	return body
 }
 
-// ServiceCIDRPool returns the address ranges in which the check may add ServiceCIDRs. On a dedicated API server without nodes, any range is allowed.
+// ServiceCIDRPool returns the address ranges in which the check may add ServiceCIDRs. A dedicated API server gets an empty pool, which allows all.
 func (cp *ControlPlane) ServiceCIDRPool() candidate.ServiceCIDRPool {
 	if what := setup.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.lease.ServiceCIDRs()).String(), "") {
 		return what.ServiceCIDRPool

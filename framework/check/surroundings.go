@@ -14,8 +14,8 @@ import (
 
 const unassignedProbeTimeout = 3 * time.Second
 
-// FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The result
-// is only informational: a check sends its own control requests when its verdict depends on this.
+// FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The result is
+// only informational: a check whose verdict depends on that behavior probes an unassigned address itself.
 func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candidate.Surrounding, err error) {
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
 	if err != nil {

@@ -19,7 +19,7 @@ var transports sync.Map
 // connectionsPerServer is how many idle connections are kept per server. It is the most requests that a check has in flight.
 const connectionsPerServer = 64
 
-// restConfig returns a configuration whose transport is shared by all checks on the same control plane.
+// restConfig returns the client configuration for a control plane. For a server given by URL, all checks share one transport, to reuse its connections.
 func restConfig(a candidate.Access) (*rest.Config, error) {
 	if a.Kubeconfig != "" {
 		config, _, err := kubeconfig.Source{Files: a.Kubeconfig, Context: a.Context}.Load()

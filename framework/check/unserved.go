@@ -89,7 +89,6 @@ func (p *featureProbe) startBackendAndClients(ctx context.Context) error {
 	return nil
 }
 
-// hasEffect reports whether a feature has an effect for any client.
 func (p *featureProbe) hasEffect(ctx context.Context, feature string, address netip.Addr) (bool, error) {
 	const port = 80
 	svc := Service(strings.ToLower(feature), WithPorts(Port("tcp", corev1.ProtocolTCP, port, BackendPort)))
@@ -128,7 +127,6 @@ func (p *featureProbe) hasEffect(ctx context.Context, feature string, address ne
 	return p.await(ctx, ConvergenceBound/4, feature != spec.FeatureSourceRanges, trials...)
 }
 
-// create creates the Service, sets its ingress IP if it is a LoadBalancer, and then creates its EndpointSlice.
 func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress netip.Addr) (*corev1.Service, error) {
 	services, family := p.cp.client.CoreV1().Services(p.namespace), p.cp.PrimaryFamily()
 	svc, err := candidate.Create(ctx, services, svc)

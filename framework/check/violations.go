@@ -24,7 +24,7 @@ type Violation struct {
 	Field, Kind string
 	// Subject, Expected and Observed are the text of the failure message. An empty Observed defaults to a description of the response.
 	Subject, Expected, Observed string
-	// Within is how long a correct server may give this response. A reproducer repeats the request for that long.
+	// Within is how long a correct server may keep giving this response. A reproduction script repeats the request for that long.
 	Within time.Duration
 
 	// requests are the requests that the check has sent, up to and including the one with the wrong response.
@@ -36,8 +36,8 @@ func (v *Violation) Key() string {
 	return fmt.Sprint(v.Breaks[0], " ", highestLevel(v.Breaks), " ", recap.FieldName(v.Field), " ", v.Kind)
 }
 
-// Trial runs the callback, which tests one of a check's many cases, and returns the wrong API responses that were detected automatically or passed to Violated
-// meanwhile. They fail the check only if passed to Report. The callback's requests are left out of other failure reports.
+// Trial calls run, which tests one of a check's many cases, and returns the wrong API responses that were detected automatically or passed to Violated
+// meanwhile. Those violations fail the check only if passed to Report. The requests that run sends are left out of the reports of other failures.
 func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	m, forget := cp.invariants, cp.journal.aside()
 	earlier := m.swapViolations(nil)
@@ -197,8 +197,8 @@ func (m *invariants) isAlreadyReported(v *Violation) bool {
 	})
 }
 
-// conclude reports the wrong API responses that were detected automatically, apart from the check's own assertions. Each worker process reports a bug
-// only once, because otherwise one bug, such as a wrong default value, would fail every check.
+// conclude reports the wrong API responses that were detected automatically, unless an assertion of the check has reported the same
+// bug. Each worker process reports a bug only once, because otherwise one bug, such as a wrong default value, would fail every check.
 func (m *invariants) conclude() {
 	for _, v := range m.swapViolations(nil) {
 		if m.isAlreadyReported(&v) || !v.isSelected() || !current.declared.builtIn() {

@@ -20,7 +20,7 @@ type Want struct {
 	// Met reports whether the outcomes meet the expectation. It is never called with a candidate.Broken outcome.
 	Met func([]candidate.Outcome) bool
 	// Still, if set, is a weaker expectation for confirming a pass with only a few requests. For example, not every backend has to
-	// answer again. It must be a condition on each single request, so that one wrong outcome proves a failure.
+	// answer again. A correct implementation must meet Still in any sample, however small, so that missing it proves a failure.
 	Still *Want
 	// Silent is set if a client without any connectivity would pass too. A request straight to a pod IP then verifies the client's connectivity.
 	Silent bool

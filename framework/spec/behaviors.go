@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 )
 
-// Behavior is a group of requirements that every summary reports on.
+// Behavior is a named group of requirements, such as those on session affinity, for which the summary of a run shows a single result.
 type Behavior struct {
 	Name string `json:"name"`
 	// DefinedBy lists the requirements that must all have a conclusive result for the behavior to pass.

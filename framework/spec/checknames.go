@@ -27,8 +27,8 @@ var DefaultCheckNames = sync.OnceValue(func() CheckNames {
 	return names
 })
 
-// Stable returns a name that survives rewording of the check's title: the ID of its first requirement, followed by the check's position
-// unless that is 1. A check that is not listed keeps its full name.
+// Stable returns a name that survives rewording of the check's title: "alloc-a" for the first check listed under requirement
+// alloc-a, "alloc-a-2" for the second, and so on. A check that is not listed keeps its full name.
 func (n CheckNames) Stable(check string) string {
 	id, title, _ := strings.Cut(check, ": ")
 	switch i := slices.Index(n[ID(id)], title); {

@@ -1,7 +1,6 @@
 package spec
 
-// Declarable is a behavior that the specification leaves open. The implementation declares its choice, and checks test it against that
-// declaration.
+// Declarable is a behavior that the specification leaves open. The implementation declares its choice, and checks hold it to that choice.
 type Declarable string
 
 // The declarable behaviors and their values. Checks always test what all values of a behavior have in common, so

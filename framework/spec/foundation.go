@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Foundation is a requirement that another requirement depends on. If it fails, the dependent requirement cannot be tested.
+// Foundation is a requirement that another requirement depends on. If the foundation fails, the dependent requirement cannot be tested.
 type Foundation struct {
 	ID ID `json:"id"`
 	// Because explains why the dependency exists.

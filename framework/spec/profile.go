@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Profile is a set of requirements that an implementation claims to support as a whole. Every requirement
-// belongs to exactly one profile. Each optional feature is also a profile, with the same name.
+// Profile is a set of requirements that an implementation claims to support as a whole. Each optional feature is a profile with the same name.
+// A requirement has one profile of its own (Requirement.Profile), and most requirements also count toward the composite ProfileDistribution.
 type Profile string
 
 // The profiles that are not optional features.
@@ -23,8 +23,8 @@ const (
 	ProfileIPVS     Profile = "kube-proxy-ipvs"
 )
 
-// ProfileDistribution is the behavior that every Kubernetes user relies on. Claiming it also claims the profiles that it is composed of
-// (see Parts). It also covers any other feature that the cluster offers (Requirement.AlsoIn).
+// ProfileDistribution is the behavior that every Kubernetes user relies on. Claiming it also claims the profiles that Parts returns. The requirements
+// of other profiles count toward it too, where the cluster offers their feature, except for the KubeProxy* features (see Requirement.AlsoIn).
 const ProfileDistribution Profile = "distribution"
 
 // Parts returns the profiles that p is composed of, or nil if p is not a composite profile.
@@ -42,7 +42,7 @@ func (p Profile) Covers(r *Requirement) bool {
 	return r != nil && (r.Profile == p || r.AlsoIn == p || slices.Contains(p.Parts(), r.Profile))
 }
 
-// alsoIn computes the field r.AlsoIn. It returns ProfileDistribution, or "" if r is specific to kube-proxy or that profile already includes r.
+// alsoIn computes r.AlsoIn: ProfileDistribution, or "" if r has a KubeProxy* feature or r.Profile is already one of ProfileDistribution.Parts().
 func (r *Requirement) alsoIn() Profile {
 	if kubeProxyFeatureProfiles[r.Feature] != "" || slices.Contains(ProfileDistribution.Parts(), r.Profile) {
 		return ""
@@ -118,7 +118,7 @@ func (c *Catalogue) Profiles() []Profile {
 // profileOrder lists the profiles that precede the optional features.
 var profileOrder = slices.Insert(slices.Clone(baseProfiles), 1, ProfileDistribution)
 
-// CompareProfiles orders profiles as Profiles does.
+// CompareProfiles orders profiles for display: first those in profileOrder, and then the optional features by name.
 func CompareProfiles(a, b Profile) int {
 	at := func(p Profile) int {
 		if i := slices.Index(profileOrder, p); i >= 0 {

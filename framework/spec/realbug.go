@@ -47,7 +47,7 @@ type RealBug struct {
 	About string `yaml:"about"`
 	// Requirements are the requirements that the bug violates.
 	Requirements []ID `yaml:"requirements"`
-	// Fault names the most similar injectable bug of the reference implementation, if any. It simulates this bug only if Class is BugSameTrigger.
+	// Fault names the most similar injectable bug of the reference implementation, if any. The two match only if Class is BugSameTrigger.
 	Fault string   `yaml:"fault"`
 	Class BugClass `yaml:"class"`
 	// DuplicateOf is the Issue of the original report, if Class is BugDuplicate.
