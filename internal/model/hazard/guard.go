@@ -22,7 +22,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// maxServices is how many Services one Guard lets exist at a time.
+// maxServices is how many Services created through one Guard may exist at a time. The limit does not apply if the cluster is Disposable.
 const maxServices = 100
 
 // Guard is an http.RoundTripper that sends only the API requests that are safe in a cluster with real workloads: reads, dry runs, writes that the
@@ -59,7 +59,7 @@ var namespacedPathPattern = regexp.MustCompile(`/namespaces(?:/([^/]+)(?:/([^/]+
 
 // RoundTrip implements http.RoundTripper.
 func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
-	isDryRun := request.URL.Query().Has("dryRun") && request.Method != http.MethodDelete // a DELETE with a body ignores the parameter
+	isDryRun := request.URL.Query().Has("dryRun") && request.Method != http.MethodDelete // the server ignores dryRun in the URL of a DELETE with a body
 	if request.Method == http.MethodGet || request.Method == http.MethodHead || isDryRun {
 		return g.Next.RoundTrip(request)
 	}
@@ -80,7 +80,7 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 		case reason != "":
 			g.Blocked(reason)
 			return nil, &BlockedError{Reason: reason, DryRun: dryRun}
-		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // return the dry run's rejection instead of sending the real write, which might be accepted
+		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // do not send the real write, which might be accepted
 			return dryRun, nil
 		}
 	}
@@ -101,7 +101,8 @@ const admissionWebhookReason = "admission may change its loadBalancerClass"
 
 var clearsLoadBalancerClassPattern = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
 
-// whyWriteMayBeUnsafe returns why a write may be unsafe, or "". If a dry run can decide, it also returns an empty object to decode that response into.
+// whyWriteMayBeUnsafe returns why a write may be unsafe, or "". target holds the submatches of namespacedPathPattern. If a dry run can settle the suspicion,
+// result is an empty object into which to decode the dry run's response.
 func (g *Guard) whyWriteMayBeUnsafe(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
 	mentionsLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
 	if g.Disposable && (target == nil || target[2] != "services" || !mentionsLoadBalancer) {

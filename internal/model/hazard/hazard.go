@@ -74,7 +74,7 @@ func MaxServiceName(namespace, port string) int {
 	return maxQualifiedPortName - len(namespace+"/:"+port)
 }
 
-// externalAddressHazard describes what is unsafe about the external and load balancer IPs of s, which every node intercepts, or returns "".
+// externalAddressHazard describes what is unsafe about the external and load balancer IPs of s, or returns "". Every node intercepts traffic to those IPs.
 func externalAddressHazard(s *corev1.Service, primary corev1.IPFamily) string {
 	addresses := slices.Clone(s.Spec.ExternalIPs)
 	for _, ingress := range s.Status.LoadBalancer.Ingress {

@@ -1,9 +1,8 @@
 // Package history checks that the responses to concurrent API requests are linearizable. Start at History.Decide.
 //
-// Requests act on registers. An IP address or a node port is a register whose value is the Service that holds it, and a
-// Service is a register whose value is its state. A history is linearizable if some order of the requests explains
-// every response, and keeps each request after those that finished before it began. Each register can be checked
-// separately (Herlihy and Wing), which porcupine does here.
+// Each IP address, node port and Service is modeled as a register, that is, a variable that requests read and write. The value of an IP or port is the Service
+// that holds it, and the value of a Service is its state. A history is linearizable if some order of the requests explains every response, and keeps each
+// request after those that finished before it began. Each register can be checked separately (Herlihy and Wing), which the porcupine library does here.
 package history
 
 import (
@@ -29,11 +28,11 @@ type Effect struct {
 	Others bool
 }
 
-// Take returns the Effect of allocating a free register to the given holder.
-func Take(register, holder string) Effect { return Effect{Register: register, From: Free, To: holder} }
+// Take returns the Effect of allocating a free IP or node port to the Service named holder.
+func Take(ipOrPort, holder string) Effect { return Effect{Register: ipOrPort, From: Free, To: holder} }
 
-// Give returns the Effect of the given holder releasing the register.
-func Give(register, holder string) Effect { return Effect{Register: register, From: holder, To: Free} }
+// Give returns the Effect of the Service named holder releasing an IP or node port.
+func Give(ipOrPort, holder string) Effect { return Effect{Register: ipOrPort, From: holder, To: Free} }
 
 // See returns the Effect of a read that finds the given value in the register.
 func See(register, value string) Effect { return Effect{Register: register, From: value, To: value} }
@@ -41,12 +40,14 @@ func See(register, value string) Effect { return Effect{Register: register, From
 // Turn returns the Effect of changing a register's value.
 func Turn(register, from, to string) Effect { return Effect{Register: register, From: from, To: to} }
 
-// Refuse returns the Effect of a request that is rejected because another Service holds the register. The second argument names the requester.
-func Refuse(register, to string) Effect { return Effect{Register: register, From: to, Others: true} }
+// Refuse returns the Effect of a rejected request: the Service named requester asked for an IP or node port that another Service holds.
+func Refuse(ipOrPort, requester string) Effect {
+	return Effect{Register: ipOrPort, From: requester, Others: true}
+}
 
 func (e *Effect) changesValue() bool { return !e.Others && e.From != e.To }
 
-// applyTo returns the register's value after the effect, and whether the effect is possible when the register holds the given value.
+// applyTo takes the value of e.Register before the request, such as the Service that holds an IP. It returns the new value, and whether e was possible.
 func (e *Effect) applyTo(value string) (string, bool) {
 	if e.Others {
 		return value, value != Free && value != e.From
@@ -60,9 +61,9 @@ type Operation struct {
 	// Begin and End are measured on a clock that all clients share. End is Never if the request got no response.
 	Begin, End time.Duration
 	Effects    []Effect
-	// Held lists registers that must all have been in use for the response to be correct, for example if it says that the range is full.
+	// Held lists IPs or node ports that must all have been in use for the response to be correct, for example if the response says that the range is full.
 	Held []string
-	// Fallback is set if the server allocated from the lower band of the range. It is the allocated value, and Held then lists the upper band.
+	// Fallback is the allocated IP or port, if the server took it from the lower (static) band of the range. Held then lists the upper (dynamic) band.
 	Fallback string
 	// Command is a command line for the request, and Answer is the response. Both are only for display.
 	Command, Answer string
@@ -77,7 +78,7 @@ func (o *Operation) effectOn(register string) *Effect {
 	return nil
 }
 
-// Cloud marks a register (an IP or port) that a request with an unknown outcome may have allocated. It may be held at any time after From.
+// Cloud records that a request with an unknown outcome may have allocated an IP or node port (Register), which may thus be in use any time after From.
 type Cloud struct {
 	Register string
 	From     time.Duration
@@ -85,7 +86,7 @@ type Cloud struct {
 
 // History is the record of all clients' operations, in any order.
 type History struct {
-	// Initially maps each register that is not free at the start to its value.
+	// Initially maps each IP or node port that is in use at the start to the Service that holds it, and each existing Service to its state.
 	Initially  map[string]string
 	Operations []Operation
 	Clouds     []Cloud
@@ -95,19 +96,19 @@ type History struct {
 
 // Unexplained is the shortest part of a history that the search found for which no order of the requests explains every response.
 type Unexplained struct {
-	// Register is the affected register, and Last the operation with the impossible response. Operations is sorted by start time.
+	// Register is the affected IP, node port or Service, and Last is the operation with the impossible response. Operations is sorted by start time.
 	Register   string
 	Last       *Operation
 	Operations []Operation
 	// Why describes what is wrong with the last response.
 	Why string
-	// Twice means that Last was allocated a register that was already in use. Leaked means that Last was refused a free register. Stale means that Last
-	// saw a value that the register did not have at the time.
+	// Twice means that Last was allocated an IP or port that was already in use. Leaked means that Last was refused a free IP or port. Stale means that Last
+	// saw a value that Register did not have at the time.
 	Twice, Leaked, Stale bool
 }
 
-// Decide returns a non-linearizable part of the history, or nil. timeLimit applies to each register's search. The second result
-// lists the registers whose search timed out.
+// Decide returns a non-linearizable part of the history, or nil. It searches each IP, node port and Service separately, with timeLimit for each search. The
+// second result lists those whose search timed out.
 func (h *History) Decide(timeLimit time.Duration) (u *Unexplained, undecided []string) {
 	byRegister := h.operationsByRegister()
 	names := make([]string, 0, len(byRegister))
@@ -127,7 +128,8 @@ func (h *History) Decide(timeLimit time.Duration) (u *Unexplained, undecided []s
 	return h.findFalseExhaustion(), undecided
 }
 
-// operationsByRegister sorts each register's operations by start time. It omits rejections that a request with an unknown outcome may have caused.
+// operationsByRegister returns the operations on each IP, node port and Service, sorted by start time. It omits rejections that an allocation by a request with
+// an unknown outcome (h.Clouds) may have caused.
 func (h *History) operationsByRegister() map[string][]Operation {
 	uncertainFrom := map[string]time.Duration{}
 	for _, c := range h.Clouds {
@@ -153,13 +155,13 @@ func (h *History) operationsByRegister() map[string][]Operation {
 
 func compareByBegin(a, b Operation) int { return cmp.Compare(a.Begin, b.Begin) }
 
-// holdInterval is a period during which a register may have been allocated.
+// holdInterval is a period during which an IP or node port may have been in use.
 type holdInterval struct {
 	from, to            time.Duration
-	allocation, release *Operation // allocation is nil if it preceded the history, and release is nil if there was none
+	allocation, release *Operation // the requests that began and ended the period; each is nil if the history has no such operation
 }
 
-// holdIntervals returns the periods in which each register may have been allocated. A release ends its holder's earliest unreleased allocation.
+// holdIntervals returns the periods in which each IP or port may have been in use. A release is paired with the same Service's earliest open allocation.
 func (h *History) holdIntervals() map[string][]holdInterval {
 	all := map[string][]holdInterval{}
 	for register, operations := range h.operationsByRegister() {
@@ -199,7 +201,7 @@ func (h *History) mayBeHeld(holdIntervals []holdInterval, o *Operation) bool {
 	return slices.ContainsFunc(holdIntervals, func(t holdInterval) bool { return t.from <= o.End && t.to >= o.Begin-h.Lag })
 }
 
-// maxUnseenLeaks is how many IPs or ports a server may have leaked at once, and repair later, unnoticed. That many may wrongly appear to be free.
+// maxUnseenLeaks is how many seemingly free IPs or ports EarlyFallback tolerates. The server may have leaked and later repaired them, unseen by clients.
 const maxUnseenLeaks = 2
 
 // EarlyFallback returns an operation that was given a lower-band IP or port although the upper band had free ones, and lists those free values.
@@ -235,7 +237,7 @@ func (h *History) EarlyFallback(timeLimit time.Duration) (_ *Operation, free []s
 	return nil, nil
 }
 
-// findFalseExhaustion returns a violation if a response implies that a register was in use (Operation.Held) while it was certainly free.
+// findFalseExhaustion returns a violation if a response, such as "range is full", implies that an IP or port was in use while it was certainly free.
 func (h *History) findFalseExhaustion() *Unexplained {
 	holdIntervals := h.holdIntervals()
 	for i := range h.Operations {

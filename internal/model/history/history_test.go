@@ -146,7 +146,7 @@ func TestCorrectRecordIsExplained(t *testing.T) {
 	}
 }
 
-// A response with a value that the register cannot have had is not linearizable.
+// A history is not linearizable if a read returns a value that no request ever wrote.
 func TestFalsifiedAnswerIsUnexplained(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -167,7 +167,7 @@ func TestFalsifiedAnswerIsUnexplained(t *testing.T) {
 	}
 }
 
-// Allocating a register that is still held is not linearizable, and at most three requests are needed to show it.
+// A history is not linearizable if it allocates an IP or port that another Service still holds.
 func TestSecondHolderIsUnexplained(t *testing.T) {
 	for seed := range uint64(200) {
 		h := correctAllocatorHistory(rand.New(rand.NewPCG(seed, 2)), 6, 300)

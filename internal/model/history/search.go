@@ -106,8 +106,8 @@ func (s *linearizabilityChecker) shortestViolation(operations []Operation) *Unex
 	}
 }
 
-// smallerHistories returns shorter copies of operations, for shrinking. Each lacks a part whose removal cannot create a new violation: either one
-// operation that changes nothing, or all operations of one Service that held the register, together with the rejections that it may have caused.
+// smallerHistories returns shorter copies of operations, for shrinking. Each lacks a part whose removal cannot create a new violation: either one operation
+// that changes nothing, or all operations of one Service that held the IP or port, with the rejections that this Service may have caused.
 func (s *linearizabilityChecker) smallerHistories(operations []Operation, last *Operation) (reductions [][]Operation) {
 	without := func(leave func(o *Operation, e *Effect) bool) {
 		part := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !sameOperation(&o, last) && leave(&o, o.effectOn(s.register)) })
@@ -117,7 +117,7 @@ func (s *linearizabilityChecker) smallerHistories(operations []Operation, last *
 	}
 	lastEffect := last.effectOn(s.register)
 	transientHolders := s.transientHolders(operations)
-	latest, left := "", time.Duration(-1) // find the last holder before the final request, and keep it so that the report shows its release
+	latest, left := "", time.Duration(-1) // find the last Service to release the IP or port, so that the report of a wrong rejection shows that release
 	for _, holder := range transientHolders {
 		if _, to := s.holdIntervalOf(operations, holder); to > left && to < last.Begin {
 			latest, left = holder, to
@@ -165,7 +165,7 @@ func sameOperation(a, b *Operation) bool {
 	return a.Client == b.Client && a.Begin == b.Begin && a.End == b.End
 }
 
-// holdIntervalOf returns the period during which the given holder may have held the register.
+// holdIntervalOf returns the period during which the Service named holder may have held the IP or port s.register.
 func (s *linearizabilityChecker) holdIntervalOf(operations []Operation, holder string) (from, to time.Duration) {
 	from = Never
 	for i := range operations {

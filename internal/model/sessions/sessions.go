@@ -31,13 +31,13 @@ type Session struct {
 	// Choices is the number of backends that a new session can get. Sessions with the same Pool share one round-robin rotation.
 	Choices int
 	Pool    any
-	// Groups holds a key for each set of similar sessions that includes this session. Members of a group must not share an affinity entry. The first key is
-	// the kind of traffic path. Each kind is tested both for keeping sessions and for expiring them.
+	// Groups holds a key for each set of similar sessions that includes this session. Members of a group must not share an affinity entry in a proxy. The first
+	// key names the kind of traffic path. If a session has time for only one test, keeping or expiring, Run divides each kind's sessions between the two.
 	Groups []any
 
 	// Backend is the pod that the client is pinned to, or "" if unknown.
 	Backend string
-	// MovedTo is set if the client changed backends too early, after being idle for Idle. Stuck means that it never moved in Rounds expiries.
+	// MovedTo is the new backend if the client moved too early, after being idle for Idle. Stuck means that the client kept its backend after Rounds timeouts.
 	MovedTo string
 	Stuck   bool
 	Idle    time.Duration
@@ -49,14 +49,14 @@ type Session struct {
 	// beganAt is a lower bound for the time of the session's first connection, and lastUsedAt is an upper bound for the time of its last.
 	beganAt, lastUsedAt time.Duration
 	dueAt               time.Duration // time of the next connection; 0 once finished
-	// roundsAtPoolAdvance is the value that Rounds had when another client last moved the shared round robin on, by connecting after its session expired.
+	// roundsAtPoolAdvance is the value of Rounds when an Expired client of the same Pool last connected, which may have advanced the shared round robin.
 	roundsAtPoolAdvance int
 	// expectHold means that the next connection is within the timeout, so it must reach the same backend.
 	// If time is too short to test both that the session holds and that it expires, holdOnly or expireOnly selects one of the two.
 	expectHold, holdOnly, expireOnly bool
 }
 
-// holdTestDelay returns when to test that the client still keeps its backend. It counts from the first connection: later ones need not reset the timer.
+// holdTestDelay returns when to test that the client keeps its backend, counted from the first connection, because a proxy need not reset its timer.
 func (s *Session) holdTestDelay() time.Duration {
 	return min(s.Timeout*9/10, s.Timeout-3*time.Second, Budget)
 }

@@ -136,7 +136,7 @@ func (d *Draft) buildSlice(number int) scenario.Slice {
 	return l
 }
 
-// These change the state of backend Pods. Only steps with explicit expected results may use them. Pods start Ready unless the first step changes them.
+// These changes set the state of backend Pods, and need steps that use Traffic.Gets. Pods start Ready unless the first step changes them.
 var (
 	Ready       = setPods(scenario.Ready)
 	Unready     = setPods(scenario.Unready)
@@ -154,7 +154,7 @@ func setPods(state scenario.PodState) func(...Backend) Change {
 	}
 }
 
-// These changes apply to the node scenario.ChangingNode and its proxy.
+// These changes apply to the last node (scenario.ChangingNode) and its proxy.
 var (
 	NodeJoins        Change = func(b *Builder) { b.State().Node.Absent = false }
 	NodeLeaves       Change = func(b *Builder) { b.State().Node.Absent = true }

@@ -16,10 +16,10 @@ type Expectation struct {
 	Essential   bool
 }
 
-// Result is what a client must observe. The zero value lets package oracle compute it.
+// Result is what a client must observe. With the zero value, package oracle computes the expected result from the documented rules.
 type Result struct {
 	Kind Kind
-	// Pods are the numbers of backends.
+	// Pods identifies the backends that Kind refers to, by their Backend.Pod numbers.
 	Pods []int
 	// Status is the HTTP status of a health check.
 	Status int
@@ -32,7 +32,7 @@ type Result struct {
 // Kind is a kind of Result, named after its constructor.
 type Kind string
 
-// The kinds of Result.
+// Each Kind is documented at the function or variable that has its string as a name, except KindHealth, which is for Healthy and Unhealthy.
 const (
 	KindAnyOf    Kind = "AnyOf"
 	KindEachOf   Kind = "EachOf"

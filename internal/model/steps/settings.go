@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Setting changes a Service or its endpoints. A Setting has no effect if it needs a requirement that Builder.Supports rejects.
+// Setting changes a Service or its endpoints. Many settings, such as TypeNodePort, do nothing if the implementation lacks the feature (Builder.Supports).
 type Setting func(*Draft)
 
 // Draft is a Service and its endpoints under construction. Each Setting modifies it.
@@ -38,8 +38,8 @@ func ifSupported(id spec.ID, set Setting) Setting {
 	}
 }
 
-// Selects gives the Service a selector that matches exactly the given pods. A pod has only one label, so any two selectors in a scenario must match
-// either the same pods or disjoint sets. It can be used only in steps that state their expected results with Traffic.Gets.
+// Selects gives the Service a selector that matches exactly the given pods. A pod has only one label, so any two selectors in a scenario must match either the
+// same pods or disjoint sets. Selects can be used only in steps that state their expected results with Traffic.Gets.
 func Selects(backends ...Backend) Setting {
 	return func(d *Draft) {
 		label := d.builder.Names[d.ID]
@@ -69,7 +69,7 @@ func Endpoints(backends ...Backend) Setting {
 
 func setType(t corev1.ServiceType) Setting { return func(d *Draft) { d.Kind, d.Type = "", t } }
 
-// Each of these settings changes one field. TypeLoadBalancer uses a class that no controller implements, so only the Ingress setting fills in its status.
+// These settings change the Service's spec. TypeLoadBalancer uses a class that no controller implements, so only the Ingress setting fills in the status.
 var (
 	TypeClusterIP            = setType("")
 	TypeNodePort             = ifSupported(spec.ProxyNodePortReachable, setType(corev1.ServiceTypeNodePort))
@@ -99,7 +99,7 @@ func OtherProxy(on bool) Setting { return func(d *Draft) { d.OtherProxy = on } }
 // Family is an IP family of the cluster.
 type Family int
 
-// The IP families.
+// Primary and Secondary are the cluster's first and second IP family. Despite the numbers, Primary need not be IPv4.
 const (
 	Primary   Family = 4
 	Secondary Family = 6
@@ -152,12 +152,12 @@ func OnlyProtocol(protocol corev1.Protocol) Setting {
 	}
 }
 
-// ExternalIPs sets externalIPs. Equal numbers, from 0 to 3, stand for the same address here and in Ingress.
+// ExternalIPs sets externalIPs. Each number, from 0 to 3, stands for an address: ExternalIPs(1) and Ingress(1) use the same IP.
 func ExternalIPs(numbers ...int) Setting {
 	return ifSupported(spec.ProxyExternalIPReachable, func(d *Draft) { d.External = numbers })
 }
 
-// Ingress makes a LoadBalancer Service whose status has these addresses.
+// Ingress makes a LoadBalancer Service whose status has one IP for each number. The numbers stand for the same addresses as in ExternalIPs.
 func Ingress(numbers ...int) Setting {
 	return ifSupported(spec.ProxyLoadBalancerReachable, func(d *Draft) {
 		d.Type, d.Ingress = corev1.ServiceTypeLoadBalancer, nil
@@ -183,7 +183,7 @@ func SourceRanges(sources ...scenario.Source) Setting {
 
 // The remaining settings can be used only in steps whose expected results package oracle computes, that is, steps without Traffic.Gets.
 
-// RequestsClusterIP requests a specific cluster IP. Numbers start at 1, and equal numbers request the same IP.
+// RequestsClusterIP sets spec.clusterIP. The number, 1 or higher, stands for an IP, so Services with the same number request the same IP.
 func RequestsClusterIP(number int) Setting { return func(d *Draft) { d.Address = number } }
 
 // NodePortSets is the highest number that RequestsNodePorts accepts. It exceeds the number of Services, so one set of node ports is always free.
@@ -210,5 +210,5 @@ func RequestsAddressOf(service string) Setting {
 // SingleAddressPool takes the load balancer IP from a pool with a single address.
 func SingleAddressPool(d *Draft) { d.SingleAddressPool = true }
 
-// Pending sets whether the Service may still lack its load balancer.
+// Pending sets whether it is acceptable that a Provisioned Service has no load balancer address yet.
 func Pending(on bool) Setting { return func(d *Draft) { d.Pending = on } }

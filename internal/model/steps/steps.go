@@ -22,7 +22,7 @@ type Step struct {
 	Decides spec.ID
 	// Synced lists the clients whose nodes' proxies must have seen the change before the step ends. See SeenBy.
 	Synced Clients
-	// Feature, if set, names a feature. If the implementation does not claim it, a check that states its expected results skips the step.
+	// Feature, if set, names a feature that the step needs. A check that uses Traffic.Gets skips the step if the implementation does not claim the feature.
 	Feature string
 
 	change  Change
@@ -53,8 +53,8 @@ func (s Step) If(feature string) Step {
 	return s
 }
 
-// SeenBy makes the step wait until clients can reach a marker Service that is created after the change. Use it if the step's expected results would
-// also hold before a proxy has seen the change.
+// SeenBy makes the step wait until the clients can reach an extra Service that is created after the change, as a sign that their proxies have caught up. Use
+// SeenBy if the step's expected results would also hold before a proxy has seen the change.
 func (s Step) SeenBy(clients ...Clients) Step {
 	s.Synced = From(clients...)
 	return s

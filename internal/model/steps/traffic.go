@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Client is a kind of client, and the node that it is on or whose address it uses as a gateway.
+// Client is a source of traffic: its kind, such as a pod, and the node that the client runs on or, if external, uses as its gateway.
 type Client struct {
 	From scenario.From
 	// Node is a node number, except that it is a backend number if From is scenario.FromBackend.
@@ -130,7 +130,7 @@ func (t Traffic) Of(services ...string) (all Traffic) {
 // Port limits the traffic to the Service ports with the given indexes. By default, 0 is TCP and 1 is UDP.
 func (t Traffic) Port(positions ...int) Traffic { return t.edit(func(p *path) { p.ports = positions }) }
 
-// FirstNodePort stands for the number of the Service's first node port in UnusedPorts.
+// FirstNodePort, as an argument of UnusedPorts, stands for the number of the Service's first node port.
 const FirstNodePort = -1
 
 // UnusedPorts sends the traffic to each of these numbers, which the Service does not have at that address.
@@ -146,7 +146,7 @@ func (t Traffic) UnusedProtocol(protocol corev1.Protocol) Traffic {
 	return t.edit(func(p *path) { p.unused.Protocol = protocol })
 }
 
-// Alternating sends to only one port for each client and address, rotating through the ports. That halves the requests of a costly expectation.
+// Alternating sends to only one port for each client and address, rotating through the ports. With a TCP and a UDP port, that halves the requests.
 func (t Traffic) Alternating() Traffic { return t.edit(func(p *path) { p.alternating = true }) }
 
 // In limits the traffic to an IP family.

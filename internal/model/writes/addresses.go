@@ -86,7 +86,7 @@ func (c *comparison) compareFamilyCount() {
 	case policy == corev1.IPFamilyPolicySingleStack:
 		expect(1, spec.APIIPFamiliesDefault, spec.APISingleStack)
 	case had == 1 && sameValue(c.old.IPFamilyPolicy, &policy):
-		// With this policy but only one family, the Service predates the cluster's second family. Only a write to the IP family fields may add that family.
+		// A dual-stack policy with one family means that the Service predates the cluster's second family. Only a write to the IP family fields may add it.
 		if c.old.Type == c.got.Type && c.sent.IPFamilyPolicy != nil && sameValue(c.old.IPFamilies, c.sent.IPFamilies) && len(c.sent.ClusterIPs) < 2 {
 			c.expect("spec.ipFamilies", c.old.IPFamilies, c.got.IPFamilies, reasonAsBefore, spec.APIDualStackEnabledExisting)
 		}

@@ -18,7 +18,6 @@ type Cluster struct {
 	PolicyOfExternalIPs bool
 }
 
-// The reasons for an expected value.
 const (
 	reasonAsRequested = "as requested"
 	reasonAsBefore    = "as before"
@@ -77,7 +76,8 @@ func (c *comparison) expectSentOrDefault(field string, old, sent, got, standard 
 	}
 }
 
-// expectCleared expects a field that does not apply to be empty. It skips the field if the request sets a new value, which is invalid.
+// expectCleared expects an empty value in a field that does not apply to the stored Service, unless the request sets a new value, which is invalid. A leftover
+// value breaks the requirement cleared if the field was set before the write, and otherwise neverSet.
 func (c *comparison) expectCleared(field string, old, sent, got any, cleared, neverSet spec.ID) {
 	switch {
 	case !isUnset(sent) && !sameValue(old, sent):
@@ -100,7 +100,7 @@ func (c *comparison) withTypeChange(breaks ...spec.ID) []spec.ID {
 
 func (c *comparison) comparePlainFields() {
 	old, sent, got := c.old, c.sent, c.got
-	// The documentation says only that selector and externalName are ignored on the other types, so a server may drop them there.
+	// The documentation says only that an ExternalName Service ignores selector, and other types ignore externalName, so a server may drop the ignored field.
 	if hasClusterIP(got) {
 		c.expectAsSent("spec.selector", old.Selector, sent.Selector, got.Selector)
 	} else {
@@ -189,7 +189,7 @@ func (c *comparison) compareLoadBalancerFields() {
 	}
 }
 
-// compareMetadata expects the labels or annotations of the request. Admission control and controllers may add other keys.
+// compareMetadata expects the stored Service to have the labels or annotations of the request. Admission control and controllers may add other keys.
 func (c *comparison) compareMetadata(field string, old, sent, got map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(sent)) {
 		if got[key] != sent[key] && (old[key] != sent[key] || got[key] == "") {

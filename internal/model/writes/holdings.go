@@ -65,7 +65,7 @@ func FamilyOf(ip string) corev1.IPFamily {
 	return corev1.IPv6Protocol
 }
 
-// NeedsHealthCheck reports whether a Service has a health check node port.
+// NeedsHealthCheck reports whether a Service must have a health check node port.
 func NeedsHealthCheck(s *corev1.ServiceSpec) bool {
 	return s.Type == corev1.ServiceTypeLoadBalancer && s.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 }

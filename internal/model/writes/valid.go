@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Valid reports whether the documentation requires a server to accept an update, provided that the requested values are free. It checks
-// only the rules that a combination of valid changes can break, and returns false wherever the documentation is ambiguous.
+// Valid reports whether the documentation requires a server to accept an update, provided that the requested IPs and node ports are free. It checks only the
+// rules that a combination of valid changes can break, and returns false wherever the documentation is ambiguous.
 func (w Write) Valid() bool {
 	old, sent := &w.Old.Spec, &w.Requested.Spec
 	return hasValidPorts(sent.Ports) && hasValidNodePorts(old, sent) && hasValidAddresses(old, sent) && isValidForType(old, sent)
@@ -47,7 +47,7 @@ func hasValidNodePorts(old, sent *corev1.ServiceSpec) bool {
 		if p.NodePort == 0 && allocatesNodePorts(old) && allocatesNodePorts(sent) && !hasNodePort(sent.Ports, previous) {
 			p.NodePort = previous
 		}
-		// Two ports can share a node port if they differ only in their protocol.
+		// Two ports can share a node port only if they have the same port number, as 53/TCP and 53/UDP do.
 		if slices.ContainsFunc(ports[:i], func(q corev1.ServicePort) bool {
 			return p.NodePort != 0 && p.NodePort == q.NodePort && p.Port != q.Port
 		}) {

@@ -77,7 +77,7 @@ spec: `+loadBalancerSpec), old); err != nil {
 	}
 }
 
-// A faulty server may store anything, and each difference must still have a requirement.
+// Whatever a faulty server stores, each difference that Compare returns must name a field and a broken requirement.
 func FuzzCompare(f *testing.F) {
 	f.Add(loadBalancerSpec, `{type: ExternalName}`, `{type: ExternalName, ports: [{}]}`)
 	f.Add(`{}`, `{clusterIP: None}`, `{type: ClusterIP, clusterIP: None, ipFamilyPolicy: RequireDualStack}`)

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Entries returns expectations-file entries that match all failed cases and none of the cases that passed. Each describes one kind of wrong result.
+// Entries returns expectations-file entries that match all failed cases and, where possible, no passed case. Each describes one kind of wrong result.
 func Entries(failures []Failure, e *Evidence) (all []Bug) {
 	for _, root := range mergeGroups(failures, e.passedRequirements, (*group).sharesTrigger) {
 		var entries []Bug
@@ -38,8 +38,8 @@ type attributedCase struct {
 
 func (c attributedCase) matchesBug(b Bug) bool { return b.Matches(c.Facts) }
 
-// withRequirements returns b with the requirements of the cases that it matches. narrowedByPasses means that b was narrowed to exclude passed cases. It
-// then also adds the requirement that each case breaks directly, which a generated check may report in another run, depending on what else fails.
+// withRequirements returns b with the requirements of the cases that b matches. narrowedByPasses means that passed cases were available to narrow b. If so, b
+// also gets the requirement that each case breaks directly, which a generated check may report in another run, depending on what else fails.
 func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 	add := func(id spec.ID) {
 		b.Requirement = cmp.Or(b.Requirement, id)
@@ -121,7 +121,7 @@ type patternSearch struct {
 	surelyPassedCases, possiblyLuckyCases []caseBitSet
 }
 
-// condition requires a setting, or excludes one kind of client or destination.
+// condition is one way to narrow a pattern: it requires a setting, such as protocol=UDP, or excludes one kind of client or destination.
 type condition struct {
 	excluded caseBitSet
 	setting  Settings

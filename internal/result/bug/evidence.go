@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Evidence holds the requirements and the kinds of case that passed in a run.
+// Evidence holds the requirements and the kinds of case that passed in a run. A kind of case is a combination of client, destination and settings.
 type Evidence struct {
 	// passedRequirements is the set of requirements that passed in some check.
 	passedRequirements map[spec.ID]bool

@@ -47,7 +47,7 @@ const (
 	WrongSource         = "wrong-source-ip"
 )
 
-// The other kinds of wrong result, besides Status.
+// These kinds of wrong result are not specific to traffic. The function Status returns the kind for an unexpected HTTP status code.
 const (
 	Accepted   = "accepted"
 	Missing    = "missing"
@@ -58,7 +58,7 @@ const (
 	NXDomain   = "nxdomain"
 	Duplicate  = "allocated-twice"
 	Leaked     = "leaked"
-	// AlwaysReleasedTwice is a double release that occurs without a race.
+	// AlwaysReleasedTwice means that the server releases an IP or node port twice even without concurrent requests.
 	AlwaysReleasedTwice = "always-released-twice"
 	Crash               = "crash"
 )

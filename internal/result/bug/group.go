@@ -11,7 +11,7 @@ import (
 // Failure holds the cases with which one check failed one requirement.
 type Failure struct {
 	Requirement spec.ID
-	// Failed and Held are the failed and the passed cases of the assertions that failed.
+	// Failed and Held are the cases that failed and passed, respectively. Both come only from assertions that failed.
 	Failed, Held []Facts
 	// Check identifies the check. Failures of the same check have the same number.
 	Check int
@@ -31,7 +31,7 @@ type group struct {
 	// requirementPassed is set if the requirement passed in some check, or if no check tests it directly.
 	requirementPassed bool
 	partlyAnswered    bool
-	// attributedCases holds the same cases as failedCases, but with their fine-grained settings.
+	// attributedCases holds the same cases as failedCases, but keeps the fine-grained settings that Settings.WithoutDetails removes.
 	attributedCases []attributedCase
 	// mergedGroups holds the merged groups, starting with a copy of this group from before the merge.
 	mergedGroups []*group
@@ -78,7 +78,8 @@ func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root
 	return roots
 }
 
-// groupCases groups the failed cases. Each case is attributed to the most basic of the failed requirements that it violates.
+// groupCases groups the failed cases by requirement, wrong result and API field. A case goes under the requirement that it breaks directly (Evident, then
+// Breaks) if that requirement also failed and its level is not lower. Otherwise it stays under the requirement of its Failure.
 func groupCases(failures []Failure) (groups []*group) {
 	failed := map[spec.ID]bool{}
 	for _, f := range failures {
@@ -112,8 +113,8 @@ func groupCases(failures []Failure) (groups []*group) {
 	return groups
 }
 
-// derivePattern sets g.Pattern to what all failed cases share. If the requirement never passed, nothing suggests that the bug depends on the kinds of
-// client and destination, or on settings that checks use for unrelated reasons (isIncidental), so the pattern omits those.
+// derivePattern sets g.Pattern to what all failed cases share. Unless something passed for comparison, nothing suggests that the bug depends on the client, the
+// destination, or settings that checks use for unrelated reasons (isIncidental), so the pattern may omit those.
 func (g *group) derivePattern() {
 	g.Pattern = g.failedCases[0].Pattern()
 	for _, f := range g.failedCases {
@@ -129,7 +130,7 @@ func (g *group) derivePattern() {
 		case name == "type" && (g.To == "loadBalancerIP" || g.To == "healthCheckNodePort" || g.To == "nodePort" && value == "NodePort"),
 			name == "externalIPs" && g.To == "externalIP":
 			return false // the destination already implies this setting
-		case name == "ports" && !isAPI: // nearly all Services have several ports, so keep this setting only with evidence that it matters
+		case name == "ports" && !isAPI: // nearly all test Services have several ports, so keep "ports=several" only with evidence that it matters
 			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failedCases, func(f Facts) bool { return f.Breaks != "" })
 		}
 		return !settingDefinitions[name].isIncidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
@@ -183,8 +184,8 @@ func (g *group) explains(other *group) bool {
 	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
 }
 
-// sharesTrigger reports whether each case of the other group has the triggering settings of some case of g. This matters if g's traffic cases have no
-// such setting in common, because g's pattern would then match every group. In any other situation it returns true.
+// sharesTrigger reports whether each failed case of other has the triggering settings, such as protocol=UDP, of some case of g. It guards against a traffic
+// group g whose cases share no such setting, because g's pattern would match every group. For any other g, or if g's requirement never passed, it returns true.
 func (g *group) sharesTrigger(other *group) bool {
 	if !g.isTraffic() || !g.requirementPassed || g.When.triggeringSettings() != "" {
 		return true

@@ -16,7 +16,7 @@ type Pass struct {
 	// RulesOut are the wrong results that the case could have shown. For example, a Service whose endpoints are all ready
 	// cannot show that unready ones get traffic.
 	RulesOut Set
-	// Sampled is set if the case saw too few endpoint choices to rule out a wrong one.
+	// Sampled is set if the proxy chose an endpoint too few times, for example because of session affinity, to show that it never chooses a wrong endpoint.
 	Sampled bool
 	// Unconfirmed marks a case that passed while a failure was being minimized. It is weak evidence: those runs have no controls, and record no failures.
 	Unconfirmed bool
@@ -34,7 +34,7 @@ type Passes struct {
 const (
 	maxTerms      = 256
 	maxTermLength = 64
-	// MaxPasses is the limit for a whole report.
+	// MaxPasses limits the kinds of passed case in a whole report.
 	MaxPasses = 500_000
 )
 
@@ -52,7 +52,7 @@ func (p Pass) terms() []string {
 	return terms
 }
 
-// PassesOf returns the stored form of some passes, which does not depend on their order.
+// PassesOf encodes the passes as bit masks. The result does not depend on their order.
 func PassesOf(passes ...Pass) Passes {
 	lists, seen := make([][]string, len(passes)), map[string]bool{}
 	for i, p := range passes {

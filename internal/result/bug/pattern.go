@@ -58,21 +58,21 @@ func (p Pattern) Apart(q Pattern) bool {
 // Names reports whether the bug lists a requirement as broken.
 func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || b.Also.Has(string(id)) }
 
-// Covers reports whether case f, which failed requirement id, shows the bug. If the previous owner of an address still answers, the requirement
-// is ignored: it is one bug, although each way of moving an address has a separate requirement.
+// Covers reports whether case f, which failed requirement id, shows the bug. If the Service that used to own an address still answers, b need not list id: each
+// way of moving an address has its own requirement, but the bug is the same.
 func (b Bug) Covers(id spec.ID, f Facts) bool {
 	coversFeature := f.Observed == NoAnswer && b.NamesFeatureOf(id) && (id == spec.ProxyDualStackAddresses || f.From == "external")
 	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || coversFeature ||
 		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f) && b.Reaches(cmp.Or(f.Breaks, id))
 }
 
-// Reaches reports whether bug b lists a requirement with at least the level of requirement id. This keeps a SHOULD's bug from covering a MUST.
+// Reaches reports whether b lists a requirement whose level is at least that of requirement id. This keeps an entry for a SHOULD from excusing a MUST.
 func (b Bug) Reaches(id spec.ID) bool {
 	return Level(b.Requirement) >= Level(id) || slices.ContainsFunc(b.Also.List(), func(also string) bool { return Level(spec.ID(also)) >= Level(id) })
 }
 
-// NamesFeatureOf reports whether p is about the optional feature, such as external IPs, whose reachability requirement is id. A check reports unanswered
-// traffic under id if a plain Service with the feature fails too, and otherwise under its own requirement, so one bug can appear under either.
+// NamesFeatureOf reports whether id requires that a feature, such as external IPs, is reachable at all, and p is about that feature. A check reports unanswered
+// traffic under id if a plain Service with the feature fails too, and otherwise under the check's requirement, so one bug can appear under either.
 func (p Pattern) NamesFeatureOf(id spec.ID) bool {
 	return id == spec.ProxyDualStackAddresses && p.When.Get("dualStack") == "true" ||
 		id == spec.ProxyExternalIPReachable && p.To.Has("externalIP") || id == spec.ProxyLoadBalancerReachable && p.To.Has("loadBalancerIP")
@@ -94,7 +94,7 @@ func (f Facts) Pattern() Pattern {
 	return Pattern{When: f.When, From: Set(f.From), To: Set(f.To), Request: Set(f.Request), Field: Set(f.Field), Value: Set(f.Value), Observed: Set(f.Observed)}
 }
 
-// Unlike returns a pattern that shows how case f differs from p, which does not match f. It omits the fine-grained settings that agree with p.
+// Unlike describes case f, which p does not match, as a pattern. The result has f's main settings, and f's value of each setting that p disagrees with.
 func (p Pattern) Unlike(f Facts) Pattern {
 	q := f.Pattern()
 	q.When = f.When.WithoutDetails()

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// Set is a sorted set of words. It is a string, so that the types that contain it stay comparable. In a file it is a list or a
-// single value.
+// Set is a sorted set of words. It is a string, so that the types that contain it stay comparable. In a file it is a list or a single value.
 type Set string
 
 const separator = "\n"

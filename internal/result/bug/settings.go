@@ -16,8 +16,8 @@ type Settings string
 type settingDefinition struct {
 	// values lists the valid values. The first is the default, which Settings does not store.
 	values []string
-	// isIncidental marks a setting that many checks use for unrelated reasons. It becomes part of a bug only if the requirement also passed in
-	// the same run.
+	// isIncidental marks a setting that many checks use for unrelated reasons. It becomes part of a traffic bug's pattern only if the requirement, or a case
+	// without the setting, passed in the same run.
 	isIncidental bool
 	// isDetail marks a fine-grained traffic setting. An expectations entry mentions it only where that is needed to exclude a case that passed.
 	isDetail bool

@@ -60,7 +60,6 @@ var consistOfPattern = regexp.MustCompile(`(?s)^to consist of\s(.*?)\nthe (?:mis
 // truncationNoticePattern matches the advice that Gomega appends to a truncated value.
 var truncationNoticePattern = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
 
-// expectedTextByMatcherPhrase maps Gomega's matcher phrases to the expected value.
 var expectedTextByMatcherPhrase = map[string]string{
 	"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value",
 	"not to be zero-valued": "a value other than 0",

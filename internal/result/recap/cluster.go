@@ -50,7 +50,7 @@ type trackedService struct {
 	deleted, recreated, updated, endpointsChanged bool
 	// fieldSettings describes the current Service object. historySettings describes its past changes, such as "endpointAdded".
 	fieldSettings, historySettings bug.Settings
-	// probed is set once the Service has been probed. After that, a new EndpointSlice counts as a change.
+	// probed is set once traffic has been sent to the Service. After that, a new EndpointSlice counts as "endpointAdded" instead of as part of the setup.
 	probed bool
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// This file derives the fine-grained settings of a traffic case: one for each detail that can be removed when a failing scenario is minimized.
+// This file derives the fine-grained settings of a probe, such as "longName": one for each detail that minimizing a failing scenario can remove.
 
 // maxContainerPortNameLength is the maximum length of a container port's name. A Service port's name can be longer.
 const maxContainerPortNameLength = 15

@@ -58,7 +58,7 @@ func (s *trackedService) settings() bug.Settings {
 	return when
 }
 
-// Shared returns the essential settings that all the check's Services have in common. It is for assertions that are not about a particular Service.
+// Shared returns the settings that all the check's Services share, reduced by Settings.Essential. It is for assertions about no particular Service.
 func (c *Cluster) Shared() bug.Settings {
 	var all []bug.Settings
 	for _, s := range c.services {
@@ -162,7 +162,7 @@ func (c *Cluster) endpointsOfPod(endpoints []endpoint, name candidate.PodName) (
 	return all
 }
 
-// whyIneligible returns the kind of wrong result if the Pod should not have answered, or "" if the API objects allow it.
+// whyIneligible returns why the Pod should not get this traffic, such as bug.UnreadyEndpoint, or "" if the Pod is a usable endpoint.
 func (r *Route) whyIneligible(pod candidate.PodName) string {
 	listings := r.endpointsByPod[pod]
 	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
@@ -215,7 +215,8 @@ func (r *Request) Facts(field string) bug.Facts {
 	return f
 }
 
-// unusualNumbers lists the numeric fields of a Service spec, except port 80 and node ports. They identify a bug if the field at fault is unknown.
+// unusualNumbers lists the numbers in a Service spec, as in "port=65536", without node ports and the usual values of port and targetPort. They identify a bug
+// if the field at fault is unknown.
 func unusualNumbers(name string, value any) (all []string) {
 	switch v := value.(type) {
 	case map[string]any:

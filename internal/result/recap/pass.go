@@ -11,7 +11,7 @@ import (
 // minRequestsToTestBalancing is how many requests a case must send to count as a test of how the proxy chooses endpoints.
 const minRequestsToTestBalancing = 15
 
-// Pass describes a traffic case that passed, including the kinds of wrong result that it rules out. outcomes must not be empty.
+// Pass describes a traffic case that passed, including the wrong results that the case would have detected. outcomes must not be empty.
 func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 	p, first := bug.Pass{From: r.From, To: r.To, When: r.When}, outcomes[0]
 	results := append(make([]string, 0, 16), bug.NonEndpoint)

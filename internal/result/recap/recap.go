@@ -367,7 +367,8 @@ func (l *Log) describeService(o *loggedObject) verdict.Service {
 	return s
 }
 
-// Lacking returns the Service and backend settings that the context whole has and variant lacks, or nil if the two differ in any other way.
+// Lacking returns the Service and backend settings that are in whole but not in variant. It returns nil if variant has other backends, another number of
+// Services, or an additional setting other than a port number, because the missing settings are then not the only difference.
 func Lacking(whole, variant *verdict.Context) []string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {

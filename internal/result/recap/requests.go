@@ -53,8 +53,8 @@ func (r *Request) Accepted() bool { return r.Code/100 == 2 }
 // allocatedValuePattern matches an address or a node port in JSON.
 var allocatedValuePattern = regexp.MustCompile(`"[0-9a-f]*[.:][0-9a-f.:]+"|[nN]odePort":[0-9]+`)
 
-// isRelatedTo reports whether r can affect the later request. An Action always can. A successful request can if it is about the same object
-// or a kind other than Service, or if it was allocated an address or node port that the later request mentions.
+// isRelatedTo reports whether r can affect the later request. That holds for any step that is not a request (Action), and for a successful request that has the
+// same object name, is not about a Service, or returned an address or node port that the later request or its response mentions.
 func (r *Request) isRelatedTo(later *Request) bool {
 	kind, _, name := r.Object()
 	_, _, laterName := later.Object()
@@ -158,7 +158,7 @@ func (r *Request) describe(oldSettings settings) string {
 	return text + " → " + r.describeResponse()
 }
 
-// describeResponse describes the status of the response, and any allocated cluster IPs and node ports.
+// describeResponse describes the status of the response and, for a create, the cluster IPs and up to two node ports that the server chose.
 func (r *Request) describeResponse() string {
 	if r.Code == 0 {
 		return "no response"

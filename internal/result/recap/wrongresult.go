@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Expectation is what a traffic case asserts, as predicates. WrongResult classifies a failure by calling them with hypothetical outcomes.
+// Expectation tells which probe outcomes a traffic case allows. WrongResult classifies a failure by testing altered outcomes, such as another Pod or port.
 type Expectation struct {
 	// Accepts reports whether the case allows a single request to have this outcome.
 	Accepts func(candidate.Outcome) bool

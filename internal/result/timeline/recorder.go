@@ -80,7 +80,7 @@ func (r *Recorder) Expecting(description string) {
 	r.labelMark(description)
 }
 
-// Ignore leaves out all traffic to an address.
+// Ignore keeps later traffic to an address out of the timeline.
 func (r *Recorder) Ignore(to netip.AddrPort) {
 	if r == nil {
 		return
@@ -271,7 +271,7 @@ func (l *recordedLane) connectionSuffix() string {
 	return fmt.Sprintf(" on connection %q", l.connection)
 }
 
-// lanesByClient returns the lanes grouped by client, in the order in which the clients first appeared.
+// lanesByClient returns the lanes (client-destination pairs) grouped by client, in the order in which the clients first appeared.
 func (r *Recorder) lanesByClient() []*recordedLane {
 	firstLane := map[candidate.Client]int{}
 	for i, l := range r.lanes {

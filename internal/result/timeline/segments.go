@@ -23,7 +23,7 @@ type response struct {
 	answered bool
 }
 
-// maxSegmentsPerMark limits the segments between two changes in the timeline. To stay within it, answered and unanswered requests may share a segment.
+// maxSegmentsPerMark is the number of segments between two changes in the timeline above which answered and unanswered requests may share a segment.
 const maxSegmentsPerMark = 12
 
 // segmentsOf groups the requests of one client to one destination into segments. A segment ends at each mark (a change or wait), where a backend starts

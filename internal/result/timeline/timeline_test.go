@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// parseRequests returns a request for each letter, a millisecond apart. A lowercase letter is the Pod that answers, an
-// uppercase letter is a failure, and "|" is a mark.
+// parseRequests returns a request for each letter, a millisecond apart. A lowercase letter is the Pod that answers, an uppercase letter is a failure, and "|"
+// is a mark (a change or wait in the timeline).
 func parseRequests(text string) (requests []request) {
 	mark := 0
 	for i, r := range text {
@@ -29,7 +29,7 @@ func parseRequests(text string) (requests []request) {
 	return requests
 }
 
-// formatSegments formats segments compactly: "0:a4 1:a2,b2,X1".
+// formatSegments formats segments as in "0:a4 1:a2,b2": after mark 0, Pod a answered four requests, and after mark 1, Pods a and b answered two each.
 func formatSegments(segments []Segment) string {
 	var texts []string
 	for _, s := range segments {

@@ -19,8 +19,7 @@ type Transcript struct {
 	// Versions are constraints on the Kubernetes version, all of which must hold.
 	Versions []string `json:"versions,omitempty"`
 	// Disruptive says that the check could affect other workloads.
-	Disruptive bool `json:"disruptive,omitempty"`
-	// Namespaces are the namespaces that the check used.
+	Disruptive bool     `json:"disruptive,omitempty"`
 	Namespaces []string `json:"namespaces,omitempty"`
 	// Nodes is empty unless the check sends traffic.
 	Nodes []Node `json:"nodes,omitempty"`
@@ -173,7 +172,7 @@ type Probe struct {
 	Count int    `json:"count"`
 	// Allowed are the outcomes that a correct implementation may produce.
 	Allowed []string `json:"allowed"`
-	// Spread is a further condition on all outcomes together.
+	// Spread says whether every allowed pod must answer, or the same pod each time.
 	Spread Spread `json:"spread,omitempty"`
 	// Failed is set if the probe is why the check failed, and Answered if a pod answered every connection.
 	Failed   bool `json:"failed,omitempty"`

@@ -29,7 +29,7 @@ type Request struct {
 	Status int `json:"status,omitempty"`
 }
 
-// Repeats returns the requests that preceded both this outage and the earlier outage, at the same point of the check.
+// Repeats returns the requests that preceded both this outage and the earlier outage, at the same point of the check. It returns nil if either is nil.
 func (o *Outage) Repeats(earlier *Outage) []Request {
 	if o == nil || earlier == nil {
 		return nil

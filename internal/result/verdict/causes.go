@@ -82,7 +82,7 @@ func (f *failureIndex) add(o *Outcome, cidr string, v Verdict) {
 // destinationKindBySetting maps a setting that only gives a Service another address, such as a node port, to that kind of destination.
 var destinationKindBySetting = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
 
-// failsWithout reports whether a traffic case failed although it did not use the protocol or the address that the setting adds.
+// failsWithout reports whether a traffic case failed without using what the setting adds, for example a TCP case if the setting is "protocol=UDP".
 func (o *Outcome) failsWithout(setting string) bool {
 	protocol, isProtocol := strings.CutPrefix(setting, "protocol=")
 	return slices.ContainsFunc(o.Observations, func(c Case) bool {

@@ -22,7 +22,7 @@ func (c *Claim) listsProfile(p spec.Profile) bool {
 	return len(c.Profiles) == 0 || slices.ContainsFunc(c.Profiles, func(claimed spec.Profile) bool { return claimed == p || slices.Contains(claimed.Parts(), p) })
 }
 
-// Implies reports whether requirement q is claimed only because a wider claimed profile covers it.
+// Implies reports whether requirement q is claimed only through the wider profile q.AlsoIn, and not through q's own profile.
 func (c *Claim) Implies(q *spec.Requirement) bool {
 	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludesFeature(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
 }

@@ -137,7 +137,7 @@ func (g *Group) withdrawPass() {
 	}
 }
 
-// decideBehaviors computes the verdict of each spec.Behavior, a group of requirements. It reports whether all their DefinedBy requirements passed or failed.
+// decideBehaviors decides each requirement group (spec.Behavior). It reports whether all their essential (DefinedBy) requirements have a conclusive result.
 func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 	all = true
 	for _, b := range spec.Behaviors() {

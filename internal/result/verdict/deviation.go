@@ -8,7 +8,7 @@ import (
 // Deviation is a known failure.
 type Deviation struct {
 	Requirement spec.ID
-	// Pattern describes the cases that it covers. An empty one covers every failure of the requirement.
+	// Pattern describes the failed cases that the deviation covers. An empty pattern covers every failure of the requirement.
 	Pattern bug.Pattern
 	// Own is set for an entry from the user's expectations file. A run that relies on such an entry is not conformant.
 	Own bool
@@ -16,7 +16,8 @@ type Deviation struct {
 	Legacy func(*Outcome) bool
 }
 
-// Facts returns the facts of the passed cases if met is true, and otherwise of the failed cases (or one bug.WrongValue if none is recorded).
+// Facts returns the facts of the passed cases if met is true, and otherwise of the failed cases. If no failed case is recorded, it returns one bug.WrongValue,
+// so that there is always a case to match against known deviations.
 func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	for i := range o.Observations {
 		if c := &o.Observations[i]; c.Met == met {

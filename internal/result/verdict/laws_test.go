@@ -19,7 +19,7 @@ type randomRun struct {
 
 func (r *randomRun) decide() *Verdicts { return Decide(r.records, r.claim, Policy{}, spec.Default()) }
 
-// randomOutcome returns a random outcome. Half of the time, its requirement defines a behavior.
+// randomOutcome picks one of the run's outcomes. Half of the time, it picks only among the requirements in some spec.Behavior's DefinedBy list.
 func (r *randomRun) randomOutcome() (*Record, *Outcome) {
 	for defining := r.IntN(2) == 0; ; {
 		record := &r.records[r.IntN(len(r.records))]

@@ -26,7 +26,7 @@ type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
 	Reason      Reason  `json:"reason,omitempty"`
-	// Evidence is the human-readable message, for any state but Held. It affects a verdict only if the symptom of an expected failure is matched against it.
+	// Evidence is the human-readable message, for any state but Held. It affects a verdict only if an expected failure is identified by the message's text.
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
@@ -53,7 +53,7 @@ type Record struct {
 	Outcomes    []Outcome
 	// Deviations are the known deviations that name this check and this implementation.
 	Deviations []Deviation
-	// OutOfScope is set if one ordinary cluster cannot test what the check left out.
+	// OutOfScope is set if what the check left untested, such as an API server restart, cannot be tested on a single ordinary cluster, and so is not required.
 	OutOfScope bool
 }
 

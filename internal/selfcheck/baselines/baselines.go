@@ -102,8 +102,8 @@ func suiteOf(f *fault.Fault) string {
 	return map[string]string{"proxy": "proxy", "alloc": "allocation", "api": "apischema"}[prefix]
 }
 
-// Run generates an expectations file (a baseline) for each of n faults, and reports whether enough of the files accept their own fault and no
-// second one. If n is 0, it only tries t.Pairs second faults that break the same requirement as the first.
+// Run generates an expectations file (a baseline) for each of n injected faults. It reports whether enough baselines are short, excuse their own fault under
+// other seeds, and do not hide a second fault. If n is 0, it only tries t.Pairs second faults that break the same requirement as the first.
 func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool, err error) {
 	for _, f := range faults {
 		if n > 0 && len(t.baselineSizes) == n || n == 0 && t.sameRequirementCatchRate.attempts >= t.Pairs {
@@ -243,7 +243,7 @@ func (t *Trial) secondFaultsFor(f *fault.Fault, kind string) []*fault.Fault {
 	})
 }
 
-// trySecondFault injects f and a second fault, and runs with only f's failures listed as expected. It counts a success if the run fails, as it should.
+// trySecondFault injects f and a second fault, and runs with only f's failures listed as expected. It counts any nonzero exit code as caught.
 func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, caught *successRate) error {
 	s := referenceWithFault(f)
 	for _, g := range t.secondFaultsFor(f, kind) {

@@ -76,7 +76,7 @@ func (t *Trial) runJobs(ctx context.Context, s faultyReference, unfixed *success
 	return nil
 }
 
-// requirementsReportedAsFixed returns the requirements that a job, or its comparison with the first run, says are fixed.
+// requirementsReportedAsFixed returns the requirements that the report job, alone or compared with the report first, shows as no longer failing.
 func requirementsReportedAsFixed(first, job *report.Report) (ids []string) {
 	for _, x := range slices.Concat(job.UnusedExpectations, job.UnexpectedPasses) {
 		ids = append(ids, string(x.Requirement))
@@ -90,7 +90,7 @@ func requirementsReportedAsFixed(first, job *report.Report) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// tryFourthFault adds the first of the given faults that can be combined with s. The given tally records whether the run fails despite the baseline.
+// tryFourthFault adds the first fault in others that can be combined with s. If that changes a result, caught records whether the run failed.
 func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *successRate) error {
 	for _, f := range others {
 		code, err := t.runWithFlags(ctx, s.withFault(f), "fourth", []string{"--expectations", t.baselinePath(s), "--fail-fast"})

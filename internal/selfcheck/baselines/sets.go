@@ -30,7 +30,7 @@ func (t *Trial) faultsThatAffectChecks(faults []*fault.Fault) []*fault.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return t.Unreached[f] })
 }
 
-// Sets records a baseline for each of n random sets of five traffic faults, and reports whether they met the quality thresholds.
+// Sets records a baseline for each of n random sets of five traffic faults. It reports whether enough pass on another seed and fail with a sixth fault.
 func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 	var caught successRate
 	for draw := uint64(0); len(t.baselineSizes) < n; draw++ {

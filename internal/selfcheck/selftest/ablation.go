@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Ablation is the result of running the suites on a reference that lacks one feature.
+// Ablation is the result of running the suites on the reference implementation with one feature removed.
 type Ablation struct {
 	// Without is the feature to remove, in the syntax of the --without flag.
 	Without string `json:"without"`

@@ -22,9 +22,9 @@ type candidateFaults struct {
 	faults []*fault.Fault
 }
 
-// verifyChecksCanFail searches, for each check in s.CanFail, for a fault that makes it fail one of the requirements that it tests. It tries only the
-// faults that can affect the check, and stops at the first that works. If none does, it accepts a fault that the check correctly reports under
-// another requirement, as generated checks do, and the scorecard says so.
+// verifyChecksCanFail searches, for each check in s.CanFail, for a fault that makes the check fail one of its own requirements. It tries only the faults that
+// can affect the check, and stops at the first that works. If none does, it accepts a fault that the check correctly reports under another requirement, as
+// generated checks do, and lists the check in Card.FailsOnlyOthers.
 func (s *session) verifyChecksCanFail(ctx context.Context) {
 	if len(s.CanFail) == 0 {
 		return
@@ -68,7 +68,7 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 			s.recordResult(ctx, fmt.Sprintf("can fail    %-44s with %s", id, f.Name), func(card *Card) { card.FailsWith[c.check.Name] = f.Name })
 			return
 		}
-		if f := failsOtherRequirement[c.check.Name]; f != nil { // no run is in progress between rounds
+		if f := failsOtherRequirement[c.check.Name]; f != nil { // mu is not needed: a nil fault is reported only between rounds, when nothing runs
 			s.recordResult(ctx, fmt.Sprintf("can fail    %-44s with %s, but only under another requirement", id, f.Name), func(card *Card) {
 				card.FailsWith[c.check.Name], card.FailsOnlyOthers = f.Name, append(card.FailsOnlyOthers, c.check.Name)
 			})

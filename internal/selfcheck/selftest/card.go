@@ -14,10 +14,10 @@ type Card struct {
 	Faults []Score `json:"faults"`
 	// Program is the digest of the binary. Scores are reused only by the same binary.
 	Program string `json:"program,omitempty"`
-	// NeverFailed lists the checks that no fault made fail. FailsWith maps each other check to a fault that did. Both are filled only with --complete.
+	// NeverFailed lists the checks that no fault made fail. FailsWith maps a check to a fault that made it fail. Both are filled only with --complete.
 	NeverFailed []string          `json:"neverFailed"`
 	FailsWith   map[string]string `json:"failsWith,omitempty"`
-	// FailsOnlyOthers lists the checks of FailsWith that failed a requirement which their fault breaks, but never the one that they are filed under.
+	// FailsOnlyOthers lists the checks in FailsWith that never failed one of their own requirements, but only another requirement that the fault breaks.
 	FailsOnlyOthers []string `json:"failsOnlyOthers,omitempty"`
 	// NotApplicable lists the checks that do not run on the reference, such as those for older Kubernetes releases.
 	NotApplicable []string        `json:"notApplicable,omitempty"`

@@ -19,7 +19,7 @@ type DeclaredValue struct {
 	Declaration spec.Declarable `json:"declaration"`
 	// Value is empty for a declaration that is left out.
 	Value string `json:"value"`
-	// Caught and Hidden list the faults that are caught and missed. Only faults aimed at a check that reads the declaration are tried.
+	// Caught and Hidden list the faults that are caught and missed. Each breaks the main requirement of a check that reads the declaration.
 	Caught  []string `json:"caught"`
 	Hidden  []string `json:"hidden"`
 	Problem string   `json:"problem,omitempty"`
@@ -38,7 +38,7 @@ func (c overriddenDeclarations) Describe() candidate.Description {
 	return what
 }
 
-// testDeclaredValues sets the declaration d to each non-default value, and records which faults the checks then no longer catch.
+// testDeclaredValues sets the declaration d to each non-default value and also omits it. It records which faults the checks then no longer catch.
 func (s *session) testDeclaredValues(ctx context.Context, d spec.Declarable) {
 	readers := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.faultlessRun().Readers[d], i.Key()) })
 	all := filter(fault.All(), func(f *fault.Fault) bool {
@@ -56,7 +56,7 @@ func (s *session) testDeclaredValues(ctx context.Context, d spec.Declarable) {
 		if bad := describeNotPassed(s.run(base).report(), false); len(bad) > 0 {
 			v.Problem = "the reference fails without a fault: " + joinFirstFew(bad)
 		}
-		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // if the default behavior also passes under this declared value, use it: more faults affect it
+		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // keep the reference's default behavior if that passes too, because more faults affect it
 			base = own
 		}
 		forEachConcurrently(faults, func(f *fault.Fault) {

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// job is one run of some checks on a reference. A worker gets its jobs as JSON.
+// job is one run of some checks on the reference implementation. A worker process gets its jobs as JSON.
 type job struct {
 	// Faults are the deliberate bugs to enable in the reference, and Without the features to disable.
 	Faults  []string `json:"faults,omitempty"`
@@ -20,19 +20,18 @@ type job struct {
 	Features []string `json:"features,omitempty"`
 	// Lacks lists the capabilities to remove from the reference implementation's data plane.
 	Lacks []spec.Capability `json:"lacks,omitempty"`
-	// Behaviors override how the reference behaves where there is a choice. Declared overrides what it declares; "" removes a
-	// declaration.
+	// Behaviors overrides what the reference does where the specification leaves a choice, such as rejecting or dropping traffic to an unused port. Declared
+	// overrides what the reference says that it does. An empty value removes the declaration.
 	Behaviors map[spec.Declarable]string `json:"behaviors,omitempty"`
 	Declared  map[spec.Declarable]string `json:"declared,omitempty"`
 	// Setup, if set, is the cluster that the reference imitates.
 	Setup *Setup `json:"setup,omitempty"`
-	// Slow, if true, also runs the slow checks.
-	Slow bool `json:"slow,omitempty"`
+	Slow  bool   `json:"slow,omitempty"`
 	// Only lists the checks to run, in order. nil means all.
 	Only []string `json:"only"`
 	// Until, if set, ends the job at the first check result that meets this condition.
 	Until *stopCondition `json:"until,omitempty"`
-	// Baseline, if set, replaces the built-in known deviations.
+	// Baseline, if set, lists the failures to excuse as known deviations. It is ignored if Setup is set.
 	Baseline *report.Expectations `json:"baseline,omitempty"`
 	// Record enables recording which checks each fault could affect.
 	Record bool `json:"record,omitempty"`

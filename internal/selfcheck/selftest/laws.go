@@ -51,7 +51,7 @@ func Shuffled[T any](all []T, seed uint64) []T {
 	return all
 }
 
-// brokenBehaviors returns the behaviors in which a fault breaks a MUST.
+// brokenBehaviors returns the names of the requirement groups (spec.Behavior) in which fault f breaks a MUST.
 func brokenBehaviors(f *fault.Fault) (rows []string) {
 	for _, id := range filter(f.Breaks, isMust) {
 		if row := spec.BehaviorOf(id); row != "" && !slices.Contains(rows, row) {
@@ -102,7 +102,7 @@ func (s *session) testNonMustFault(ctx context.Context, f *fault.Fault) {
 	s.recordTrial(ctx, t)
 }
 
-// secondFaultsPerFault is how many other faults each fault is paired with, to test that listing its failures as expected does not hide theirs.
+// secondFaultsPerFault is how many second faults are added to a fault, one at a time, to test that excusing the first fault does not hide the second.
 const secondFaultsPerFault = 2
 
 // testMustFault runs --quick with fault f. Only the requirement groups (spec.Behavior) that f breaks may fail (law 4). The
@@ -136,8 +136,8 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// describeWrongBehaviorVerdicts lists the requirement groups (spec.Behavior) that fault f breaks but report r does not show as failed, and the reverse. It
-// accepts a group that fails only through another group's requirement, because a report does that only if the failure needs the first group's feature.
+// describeWrongBehaviorVerdicts lists the requirement groups (spec.Behavior) that fault f breaks but report r does not show as failed, and the reverse. Group A
+// may be shown as failed for a requirement of group B, because a report does that only if the failure needs A's feature.
 func describeWrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {
@@ -195,7 +195,6 @@ func describeHiddenFailures(first, both []check.Result) string {
 	return joinFirstFew(slices.Compact(hidden))
 }
 
-// failedCase identifies a kind of failure: the check, the requirement that it fails, and what it observed.
 type failedCase struct {
 	check       string
 	requirement spec.ID

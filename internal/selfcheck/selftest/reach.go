@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// affectedCheckSet are the checks that a fault can affect, as recorded in runs without the fault.
+// affectedCheckSet holds the names of the checks that a fault can affect, as recorded in runs without the fault.
 type affectedCheckSet map[string]bool
 
 func affectedCheckSetOf(f *fault.Fault, recorded ...*jobOutcome) affectedCheckSet {

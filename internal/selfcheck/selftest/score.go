@@ -47,7 +47,7 @@ func (s *session) testFaultIsCaught(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// describeMissedPublicBug describes a problem if f imitates a public bug that is listed as caught, but fails none of that bug's requirements.
+// describeMissedPublicBug returns a problem if f imitates a real bug that spec.AllRealBugs lists as caught, but no check fails that bug's requirements.
 func (s *session) describeMissedPublicBug(f *fault.Fault, caught *check.Result) string {
 	for _, public := range spec.AllRealBugs() {
 		if public.Fault != f.Name || !public.Class.Caught() || caught.Violates(public.Requirements...) {

@@ -1,4 +1,4 @@
-// Package selftest tests the checks with the faults of the reference. It enforces four laws:
+// Package selftest tests the checks by injecting deliberate bugs (faults) into the reference implementation. It enforces four rules, called laws:
 //
 //  1. A run with a fault that breaks a MUST exits 1.
 //  2. A run with a fault that breaks no MUST exits 0.
@@ -39,7 +39,7 @@ type Options struct {
 	Hints   map[string]string
 	// Audited lists faults for which to verify the record of affected checks, by running all supposedly unaffected checks with the fault.
 	Audited []*fault.Fault
-	// Recheck retries the faults that catches.tsv lists as escaping. Search implies it.
+	// Recheck retries the faults that catches.tsv lists as missed in a setup. Search implies Recheck.
 	Recheck bool
 	// Lenient faults break no MUST, so their runs must exit 0. Strict faults break a MUST, and test the summary and baselines (laws 3
 	// and 4 in the package comment). Seed picks the second faults that each Strict fault is paired with.
@@ -49,7 +49,7 @@ type Options struct {
 	Without []string
 	// Lacks lists spec.DataPlaneCapabilities to remove from the reference, to imitate a cluster without them.
 	Lacks []spec.Capability
-	// Declarations lists the declarations to try with each of their values, to find the faults that a value hides.
+	// Declarations lists implementation choices, such as unused-port, to try with each value, to find the faults that the checks then miss.
 	Declarations []spec.Declarable
 	// Sharded is true if Faults and Declarations are one shard's part. The Declarations are then tried with all faults, not only Faults.
 	Sharded bool
@@ -63,7 +63,6 @@ type Options struct {
 // ErrUnsound means that the checks fail without any fault, which makes all scores meaningless.
 var ErrUnsound = errors.New("the reference does not pass without a fault")
 
-// session is a running self-test.
 type session struct {
 	Options
 	*workerPool

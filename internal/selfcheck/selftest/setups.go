@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Setup is a way in which users run the checks, such as --quick on kind. The reference imitates its profiles, capabilities and known deviations.
+// Setup is a way in which users run the checks, such as --quick on kind. The self-test imitates such a run's profiles, capabilities and known deviations.
 type Setup struct {
 	Name, Title string
 	// ServiceCIDR is the Service CIDR of the setup's only cluster, or empty for the default set of kind clusters.
@@ -76,7 +76,7 @@ func (s *Setup) runMetadata(what candidate.Description) (report.Run, error) {
 	}}, err
 }
 
-// shouldCatch reports whether f breaks a MUST that the setup claims. For --quick, f must also fail one of spec.Behaviors.
+// shouldCatch reports whether f breaks a MUST that the setup claims. For --quick, f must also fail one of the requirement groups in spec.Behaviors.
 func (s *Setup) shouldCatch(f *fault.Fault) bool {
 	failsBehavior := func(id spec.ID) bool {
 		return slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(id) || b.FailedByRefusal(id) })
@@ -121,7 +121,7 @@ func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) 
 		return nil, err
 	}
 	selection := s.selection()
-	c.description.Unserved, _ = selection.Unserved(context.Background(), c) // as in a real run, all features are tested if the probe fails
+	c.description.Unserved, _ = selection.Unserved(context.Background(), c) // as in a real run, if detecting features fails, all of them are tested
 	return c, nil
 }
 
@@ -148,7 +148,8 @@ func (c *imitatedCluster) DataPlane(ctx context.Context, request candidate.DataP
 	case c.Existing:
 		return struct{ candidate.DataPlane }{plane}, nil
 	}
-	// On kind, checks may control nodes and controllers but not the nodes' API server, so expose only these interfaces.
+	// Checks find optional abilities by type assertion, so the wrapper hides those that a kind cluster lacks. There, a check can add nodes and stop
+	// controllers, but cannot restart the API server that the nodes use (candidate.ServerOwner).
 	return struct {
 		candidate.DataPlane
 		candidate.NodeOwner

@@ -54,7 +54,6 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	return err
 }
 
-// runningJob is the state of a job in a worker.
 type runningJob struct {
 	jobOutcome
 	stopWhen      *stopCondition

@@ -15,7 +15,7 @@ type Change struct {
 	// Needs lists the requirements that define the result. The change is sent only if the first requirement applies to the implementation.
 	Needs     []spec.ID
 	DualStack bool
-	// Field is the path of the field that the change sets, if it is unrelated to allocation (see Options), or of the field that it makes invalid.
+	// Field is the path of the affected field, such as "spec.selector". It is set only for invalid changes and changes of optional fields (options.go).
 	Field   string
 	Invalid bool
 
@@ -105,7 +105,7 @@ var (
 	ToOtherFamily    = newChange("change to a ClusterIP of the secondary family", fromExternalNameIDs, isExternalName, toClusterIP, setFamilies(1)).requiringDualStack()
 )
 
-// requestAllValuesChange makes a new Service request each of its IPs and ports explicitly, which reveals whether a rejected create leaks one.
+// requestAllValuesChange makes a new Service request each of its IPs and node ports explicitly, to reveal whether a rejected create leaks any of them.
 var requestAllValuesChange = newChange("request all of its values", ids(spec.AllocStaticExact), hasClusterIP, RequestValues).withVerbs(Create)
 
 // Changes lists the valid changes that can affect the cluster IPs and node ports of a Service.

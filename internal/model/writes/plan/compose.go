@@ -22,7 +22,7 @@ func Compose(parts ...*Change) *Change {
 		c.verbs = slices.DeleteFunc(slices.Clone(c.verbs), func(v Verb) bool { return !slices.Contains(part.Verbs(), v) })
 	}
 	c.Name = strings.Join(names, " and ")
-	// If a part is only a SHOULD, rejecting the whole request breaks no MUST.
+	// If a server need not accept one part (its requirement is not a MUST), then rejecting the whole request breaks only that part's requirements.
 	if i := slices.IndexFunc(parts, func(p *Change) bool { return spec.Default().Get(p.Needs[0]).Level != spec.Must }); i >= 0 {
 		c.Needs = parts[i].Needs
 	}
@@ -91,7 +91,7 @@ func (c Case) Simpler() (simpler []Case) {
 	if c.Options {
 		add(func(s *Case) { s.Options = false })
 	}
-	if c.Obstacle == DryRun && c.Change != requestAllValuesChange { // a real create keeps its values, which would look like a leak
+	if c.Obstacle == DryRun && c.Change != requestAllValuesChange { // a real create keeps its IPs and ports, which would look like a leak
 		add(func(s *Case) { s.Obstacle = None })
 	}
 	return simpler

@@ -93,7 +93,7 @@ func WithComposed(k *Kind, cases []Case, keepSingles bool) []Case {
 	return cases
 }
 
-// Unpacked splits a multi-change case that replaced a single write (of c.Lead) into that single write, and the multi-change write with Lead cleared.
+// Unpacked undoes a replacement by WithComposed. It returns the case that sends the change c.Lead alone, and the multi-change case c with Lead cleared.
 func (c Case) Unpacked() (single, composed Case) {
 	single, composed = c, c
 	single.Change, single.Lead, composed.Lead = c.Lead, nil, nil

@@ -9,19 +9,19 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// Env supplies the settings and free values of the cluster to an edit.
+// Env supplies the cluster's settings, and free cluster IPs and node ports, to the functions that edit a Service.
 type Env struct {
 	Families            [2]corev1.IPFamily // the cluster's default family comes first
 	NodePorts           spec.PortRange
 	PolicyOfExternalIPs bool // true if externalTrafficPolicy applies to external IPs
-	// IP and Port return a free value. Calls with the same purpose return the same value.
+	// IP and Port return a free cluster IP or node port. purpose is a label, such as New. Calls with the same arguments return the same value.
 	IP   func(purpose string, family corev1.IPFamily) string
 	Port func(purpose string) int32
 	// Stored is the Service that is being changed, as the server has stored it.
 	Stored *corev1.Service
 }
 
-// These are the labels that callers pass as the purpose argument of Env.IP and Env.Port, if an Env may have to return a particular value for them.
+// These values of the purpose argument of Env.IP and Env.Port have a special meaning to an Env. Any other purpose just gets a free IP or port.
 const (
 	// New is the cluster IP or node port that a change, or a competing Service, requests.
 	New = "new"
@@ -165,7 +165,7 @@ func copyStoredNodePorts(s *corev1.Service, e *Env) {
 	}
 }
 
-// moveNodePort moves a node port between the Service ports at two indexes. The server must allocate a new node port for the first.
+// moveNodePort moves the node port of spec.ports[from] to spec.ports[to]. The server must then allocate a new node port for spec.ports[from].
 func moveNodePort(from, to int) edit {
 	return combineEdits(copyStoredNodePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
 }
@@ -215,7 +215,6 @@ func hasHealthCheck(s *corev1.Service) bool   { return writes.NeedsHealthCheck(&
 func hasNodePort(s *corev1.Service) bool      { return allocatesNodePorts(s) || lastPort(s).NodePort != 0 }
 func hasMultiplePorts(s *corev1.Service) bool { return len(s.Spec.Ports) > 1 }
 
-// hasDuplicatePortNumber reports whether two ports have the same number, as those of addSharedPorts do.
 func hasDuplicatePortNumber(s *corev1.Service) bool {
 	for i, p := range s.Spec.Ports {
 		if slices.ContainsFunc(s.Spec.Ports[:i], func(q corev1.ServicePort) bool { return p.Port == q.Port }) {

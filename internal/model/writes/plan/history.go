@@ -15,7 +15,7 @@ const HistoryServices = 3
 // Source is where the cluster IPs and node ports that a step requests come from.
 type Source int
 
-// These are the possible sources. A step falls back to FreshValues if its source has no value.
+// These are the possible sources. A step falls back to FreshValues (unused IPs and ports) if its source has no IP or port to offer.
 const (
 	FreshValues Source = iota
 	// ReleasedValues were held by a Service earlier in the history.
@@ -75,7 +75,7 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	return step
 }
 
-// randomChange composes up to maxChangesPerWrite changes that apply to a kind.
+// randomChange combines up to maxChangesPerWrite random changes that apply to a Service of kind k.
 func randomChange(r *rand.Rand, k *Kind) *Change {
 	manifest := k.Manifest(Placeholders())
 	var parts []*Change
@@ -99,7 +99,7 @@ func randomVerb(r *rand.Rand, c *Change) (Verb, Obstacle) {
 	verbs, obstacles := c.Verbs(), []Obstacle{DryRun, DryRun, InvalidField, PortInUse, StaleVersion, WrongUID, OtherManager}
 	if c.Includes(RemoveFinalizer) || c.Includes(addFinalizerChange) { // an apply removes only a finalizer that its manager has applied
 		verbs = slices.DeleteFunc(slices.Clone(verbs), func(v Verb) bool { return v == Apply })
-	} else if !c.Includes(AddLabel) { // StatusOnly cannot block a new label, because a status update can change metadata
+	} else if !c.Includes(AddLabel) { // a write to /status (StatusOnly) would store a new label, because it can change metadata
 		obstacles = append(obstacles, StatusOnly)
 	}
 	if r.IntN(3) == 0 {

@@ -11,7 +11,7 @@ import (
 // Kind is a template for a Service, such as a headless or a NodePort Service. Kinds differ in which cluster IPs and node ports they hold.
 type Kind struct {
 	Name string
-	// Needs lists the requirements that allow such a Service. If its creation is rejected, the first of them fails.
+	// Needs lists the requirements that allow such a Service. If the server refuses to create the Service, the first requirement fails.
 	Needs       []spec.ID
 	DualStack   bool
 	Terminating bool
@@ -62,7 +62,7 @@ var Kinds = []*Kind{
 	{Name: "a dual-stack headless Service", Needs: ids(spec.APIHeadlessFamilies), DualStack: true, edits: []edit{makeHeadless, addSelector, preferDualStack}},
 }
 
-// terminating returns the same kind of Service while a finalizer delays its deletion.
+// terminating returns a copy of k for a Service that has been deleted, but still exists because of a finalizer.
 func (k *Kind) terminating() *Kind {
 	deleted := *k
 	deleted.Name, deleted.Terminating = k.Name+" that is terminating", true

@@ -12,7 +12,7 @@ import (
 // maxChangesPerWrite limits the changes in one composed write, because each extra change can hide a bug that shows only if some field is unchanged.
 const maxChangesPerWrite = 4
 
-// changePair is two changes in the order of Changes.
+// changePair holds two changes, ordered by their position in Changes so that each pair has only one map key.
 type changePair [2]*Change
 
 func pairOf(a, b *Change) changePair {
@@ -42,7 +42,7 @@ func newBaseService(k *Kind, deleted bool) *baseService {
 	completeAllocations(s.stored, e)
 	for i, a := range Changes {
 		for _, b := range Changes[:i] {
-			s.pairs[pairOf(a, b)] = s.movesAllocation(a, b) || s.movesAllocation(b, a)
+			s.pairs[pairOf(a, b)] = s.pairAffectsAllocation(a, b) || s.pairAffectsAllocation(b, a)
 		}
 	}
 	return s
@@ -70,7 +70,7 @@ func completeAllocations(s *corev1.Service, e *Env) {
 // applyChanges returns the object that a client sends after it has made the changes to the given Service.
 func (s *baseService) applyChanges(from *corev1.Service, parts []*Change) *corev1.Service {
 	e := PlaceholdersFor(s.stored)
-	e.Port = func(purpose string) int32 { // each change gets a fixed port, whichever changes it is combined with; no stored port has that number
+	e.Port = func(purpose string) int32 { // give each change its own node port, the same in every combination, and unused by s.stored
 		if purpose == Shared {
 			return 31000
 		}
@@ -83,7 +83,7 @@ func (s *baseService) applyChanges(from *corev1.Service, parts []*Change) *corev
 	return request
 }
 
-// areCompatible reports whether the changes make a valid update in this order, and none of them undoes another.
+// areCompatible reports whether the changes make a valid update in this order, and none of them overwrites another or has no effect.
 func (s *baseService) areCompatible(parts ...*Change) bool {
 	if c := Compose(parts...); len(c.Verbs()) == 0 || !c.AppliesTo(s.manifest) {
 		return false
@@ -118,9 +118,9 @@ func (s *baseService) keepsAllocationsOf(lead *Change, parts []*Change) bool {
 		reflect.DeepEqual(whole.Spec.Ports[:len(alone.Spec.Ports)], alone.Spec.Ports)
 }
 
-// movesAllocation reports whether two changes are compatible, and allocate a value, release one or move one to another port.
-// The release of all values when the last finalizer is removed does not count.
-func (s *baseService) movesAllocation(a, b *Change) bool {
+// pairAffectsAllocation reports whether change a followed by change b is a valid update that allocates or releases a cluster IP or node port, or reassigns a
+// node port. The releases that follow the removal of the last finalizer do not count.
+func (s *baseService) pairAffectsAllocation(a, b *Change) bool {
 	if !s.areCompatible(a, b) {
 		return false
 	}
@@ -146,7 +146,7 @@ func nodePorts(s *corev1.Service) map[corev1.ServicePort]bool {
 
 type pairSearch struct {
 	bases        []*baseService
-	missingPairs map[changePair]bool // not yet covered by any row
+	missingPairs map[changePair]bool // the pairs of changes that no write in rows covers yet
 	rows         []composedRow
 }
 
@@ -160,8 +160,8 @@ func newPairSearch() *pairSearch {
 		}
 	}
 	for _, s := range search.bases {
-		for p, moves := range s.pairs {
-			if moves {
+		for p, affectsAllocation := range s.pairs {
+			if affectsAllocation {
 				search.missingPairs[p] = true
 			}
 		}
@@ -219,7 +219,7 @@ func (search *pairSearch) add(s *baseService, verb Verb, lead *Change, parts []*
 	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, leadChange: lead, parts: parts})
 }
 
-// extendSingleWrites adds changes to the writes that the plan sends anyway. It skips the cases of FirstSlice, so each change is still stored alone once.
+// extendSingleWrites adds more changes to the one-change writes of the plan. It skips those in FirstSlice, so that each change is still tested alone once.
 func (search *pairSearch) extendSingleWrites(s *baseService) {
 	for _, c := range Cases(s.kind, false) {
 		if !c.Persists() || c.Change == Deletion || c.EveryRival || slices.Contains(FirstSlice(), c) {
@@ -235,7 +235,7 @@ func (search *pairSearch) extendSingleWrites(s *baseService) {
 	}
 }
 
-// addWrite adds a write for a pair, on the base Service where that write can cover the most missing pairs.
+// addWrite adds a write that makes both changes of p. It picks the Service, and any further changes, that cover the most missing pairs.
 func (search *pairSearch) addWrite(p changePair) {
 	var best []*Change
 	var bestBase *baseService
@@ -257,7 +257,7 @@ func (search *pairSearch) addWrite(p changePair) {
 	search.add(bestBase, verbs[len(search.rows)%len(verbs)], nil, best)
 }
 
-// SearchComposed searches for composed writes that cover every compatible pair of changes, and returns the content of composed.tsv.
+// SearchComposed returns the content of composed.tsv: multi-change writes that cover every compatible pair of changes that affects an IP or node port.
 func SearchComposed() string {
 	search := newPairSearch()
 	for _, s := range search.bases {

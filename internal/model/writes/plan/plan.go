@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Case is one write to a new Service.
+// Case is one test write: a Service of some Kind is created, and the Change is sent with the Verb.
 type Case struct {
 	Kind   *Kind
 	Change *Change
-	// Lead, if set, is the part of a composed change that the plan would otherwise send alone. This case replaces that write.
+	// Lead is set if this multi-change case replaces a case with a single change. It is that change, and one of the parts of Change.
 	Lead     *Change
 	Verb     Verb
 	Obstacle Obstacle
@@ -23,7 +23,7 @@ type Case struct {
 	Options, Static bool
 	// EveryRival makes competing Services request each cluster IP and node port in every possible way. Otherwise Turn selects one way.
 	EveryRival bool
-	// Turn is the position of the case in the plan. It selects, in rotation, the verb, the obstacle and the competing request.
+	// Turn is a counter that varies the cases. Taken modulo the number of choices, it selects the verb, the obstacle and the competing request.
 	Turn int
 }
 
@@ -64,8 +64,8 @@ func (c Case) GainsAddress() bool {
 	return c.Persists() && c.Verb != Create && hasClusterIP(after) && (!hasClusterIP(before) || isDualStack(after) && !isDualStack(before))
 }
 
-// applicableCases returns a case, without a verb, for each change that applies to k. Turn, which later selects the verb, depends on the position and
-// not on the random seed, so that a baseline of known failures holds for every seed.
+// applicableCases returns a case, without a verb, for each change that applies to k. Turn, which later selects the verb, depends on the positions of the kind
+// and the change, and not on the random seed, so that a list of known failures holds for every seed.
 func applicableCases(k *Kind, changes []*Change) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
 	for _, change := range changes {
@@ -136,8 +136,8 @@ func InvalidCases(k *Kind) (cases []Case) {
 	return cases
 }
 
-// FirstSlice returns the cases that a run sends first: a persisted case of each valid change, and a create and an update of each
-// invalid one. Successive cases use different kinds of Service.
+// FirstSlice returns the cases that a run sends first: one real write of each valid change, and each invalid change once as a create and once as an update,
+// where those apply. The cases rotate through the kinds of Service.
 var FirstSlice = sync.OnceValue(func() (slice []Case) {
 	var groups [][]Case
 	for _, k := range Kinds {
@@ -166,7 +166,7 @@ func Validations() (all []spec.ID) {
 	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
-// WithoutDryRuns replaces the dry runs of each change with one real write.
+// WithoutDryRuns turns dry runs into real writes, keeping only one verb where a change has a dry run for each. It drops those of requestAllValuesChange.
 func WithoutDryRuns(cases []Case) (kept []Case) {
 	for _, c := range cases {
 		verbs := c.Change.Verbs()
@@ -184,13 +184,13 @@ func WithoutDryRuns(cases []Case) (kept []Case) {
 // each type of cluster IP and node port, and a terminating Service.
 var kindsWithAllCompetingRequests = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
 
-// verbsByObstacle lists the verbs with which to test each obstacle (a reason why a valid write is not stored), except for a dry run.
+// verbsByObstacle lists the verbs with which to test each obstacle (a reason why a valid write is not stored), except for DryRun and ValueInUse.
 var verbsByObstacle = [][]Verb{
 	InvalidField: {MergePatch, Update, Apply}, PortInUse: {MergePatch, Update, Apply}, StaleVersion: {MergePatch, Update},
 	WrongUID: {MergePatch}, StatusOnly: {MergePatch}, OtherManager: {Apply},
 }
 
-// Unpersisted returns cases that send a change in each way that must keep it from being stored, such as a dry run or a stale resourceVersion.
+// Unpersisted returns cases that send a change so that it must not be stored: as a dry run, and with each obstacle and verb of verbsByObstacle.
 func Unpersisted(k *Kind, change *Change) (cases []Case) {
 	for o, verbs := range verbsByObstacle {
 		for _, v := range verbs {

@@ -45,7 +45,7 @@ func beforeAndAfter(c Case) (before, after *corev1.Service) {
 	return before, c.Change.Of(before, PlaceholdersFor(before))
 }
 
-// Each verb makes a Service gain, keep and lose each type of value, and each Service type changes to every other.
+// With each update verb, some Service gains, keeps and loses each type of IP and node port. Also, each Service type changes to every other.
 func TestEveryTransitionIsPersisted(t *testing.T) {
 	valueTypes := map[string]condition{
 		"a cluster IP": hasClusterIP, "a secondary cluster IP": allOf(hasClusterIP, isDualStack), "a node port": allOf(hasNodePortType, hasNodePort), "a health check node port": hasHealthCheck,
@@ -74,7 +74,7 @@ func TestEveryTransitionIsPersisted(t *testing.T) {
 	}
 }
 
-// A field that Kubernetes adds to the spec fails this test until the plan changes it.
+// If Kubernetes adds a field to ServiceSpec, this test fails until some change in the plan sets that field.
 func TestEveryFieldOfTheSpecChanges(t *testing.T) {
 	changed := map[string]bool{}
 	for _, k := range Kinds {

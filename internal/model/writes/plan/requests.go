@@ -23,7 +23,7 @@ import (
 // Verb is a way to send a change.
 type Verb string
 
-// The verbs. Update modifies the object that was read. Replace and Apply send the manifest, which lacks the values that the server chose.
+// Update and Replace are both a PUT. Update sends the object that was read. Replace and Apply send the manifest, without the values that the server chose.
 const (
 	Create           Verb = "create"
 	Update           Verb = "update"
@@ -43,7 +43,7 @@ var UpdateVerbs = []Verb{Update, MergePatch, Replace, StrategicPatch, Apply, JSO
 // Obstacle is what keeps a valid change from being stored, such as a dry run or a stale resourceVersion.
 type Obstacle int
 
-// These obstacles keep a valid change from being stored.
+// StatusOnly sends the change to the status subresource. OtherManager applies it as a second field manager, whose labels conflict with the first's.
 const (
 	None Obstacle = iota
 	DryRun

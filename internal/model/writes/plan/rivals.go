@@ -23,8 +23,8 @@ var (
 
 func newCase(k *Kind, c *Change, v Verb) Case { return Case{Kind: k, Change: c, Verb: v} }
 
-// WaysToRequest returns the cases in which a Service explicitly requests the IP or port v. The Env that they are sent with must return v when asked
-// for the New value. The simplest case is first, and creates come before updates.
+// WaysToRequest returns the cases in which a Service explicitly requests the IP or port v. Send them with an Env whose IP or Port function returns v for the
+// purpose New. The simplest case is first, and creates come before updates.
 func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 	switch writes.FamilyOf(v.IP.String()) {
 	case "":
@@ -101,7 +101,7 @@ func WaysToAllocate(p Pool) []Case {
 	}
 }
 
-// Resemblance is how a competing Service resembles the Service that holds an IP or port. The two always share their labels and one port name and number.
+// Resemblance is how a Service that requests a taken IP or port resembles the owner. The two always share their labels and one port name and number.
 type Resemblance int
 
 // These are the kinds of Resemblance. The last constant, Resemblances, counts them.

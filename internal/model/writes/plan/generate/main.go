@@ -1,4 +1,4 @@
-// Command generate writes the table of composed writes to the file that its argument names.
+// Command generate writes composed.tsv, the table of API writes that combine several changes, to the path given as its argument.
 package main
 
 import (
