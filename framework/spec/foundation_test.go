@@ -63,8 +63,10 @@ func TestWrongFoundationsAreRefused(t *testing.T) {
 func TestNothingInTheCatalogueBuildsOnItself(t *testing.T) {
 	c := Default()
 	for _, r := range c.Requirements {
-		if slices.Contains(c.foundationsOf(r.ID), r.ID) {
-			t.Errorf("%s builds on itself", r.ID)
+		for _, f := range r.BuildsOn {
+			if f.ID == r.ID || slices.Contains(c.foundationsOf(f.ID), r.ID) {
+				t.Errorf("%s builds on itself, through %s", r.ID, f.ID)
+			}
 		}
 	}
 }
