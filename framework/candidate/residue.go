@@ -20,6 +20,6 @@ func (r Residue) And(other Residue) Residue {
 
 // Accountable is a Candidate that can list what a run has left behind, in the cluster and on this machine.
 type Accountable interface {
-	// CloseAndAccount closes the candidate, and lists the leftovers whose RunLabel equals run. An error from closing takes precedence.
+	// CloseAndAccount closes the candidate, and lists what the run left behind. The parameter run is the RunLabel value of its namespaces.
 	CloseAndAccount(ctx context.Context, run string) (Residue, error)
 }

@@ -42,14 +42,14 @@ func (d *Declaration) Effects(what *candidate.Description, serviceCIDR string) (
 		add(d.nodePorts == "" && what.Has(spec.ManageServiceCIDRs) && !what.Admission.Restricts(candidate.NoServiceCIDRs), "it may add temporary ServiceCIDRs and IPAddresses (see --service-cidr-pool)")
 		add(slices.Contains(d.Requirements, spec.AllocServiceCIDRDefaultEdited), "it tries to edit the default ServiceCIDR")
 		add(slices.Contains(d.Requirements, spec.AllocNoRangeNoAddress), "it deletes the default ServiceCIDR")
-		add(!d.keepsDNS(serviceCIDR) && !what.Admission.Restricts(candidate.ManagedDNS), "it deletes the DNS Service and restores it; pods cannot resolve names meanwhile")
+		add(!d.isExclusiveAndKeepsDNS(serviceCIDR) && !what.Admission.Restricts(candidate.ManagedDNS), "it deletes the DNS Service and restores it; pods cannot resolve names meanwhile")
 	}
 	return all
 }
 
-// keepsDNS reports whether a check that has the Service CIDR to itself leaves the cluster's DNS Service in place. A check of a fixed CIDR smaller than
+// isExclusiveAndKeepsDNS reports whether a check that has the Service CIDR to itself leaves the cluster's DNS Service in place. A check of a fixed CIDR smaller than
 // a /24 needs every address, so it deletes that Service. The result is false for checks that share the CIDR, although they never delete the Service.
-func (d *Declaration) keepsDNS(serviceCIDR string) bool {
+func (d *Declaration) isExclusiveAndKeepsDNS(serviceCIDR string) bool {
 	if !d.exclusive || d.withoutDNS {
 		return false
 	}

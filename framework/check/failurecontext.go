@@ -16,7 +16,7 @@ import (
 
 // This file uses the journal (the recorded steps of a check) to describe the objects and steps that led to each failure.
 
-// maxKeptCases limits how many failed cases are stored for a requirement. The same limit applies separately to passed cases.
+// maxKeptCases limits the passed cases stored for a requirement. After that many failed cases, only those unlike all earlier ones are stored.
 const maxKeptCases = 64
 
 // minShownPause is the shortest pause that a failure message lists as a step.

@@ -152,7 +152,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	request := candidate.Request{
 		DualStack: d.dualStack, SingleStack: slices.Contains(d.needs, spec.SingleStack), NodePorts: d.nodePorts, Exclusive: d.exclusive,
 		OwnServer: d.ownServer(&what), ServiceCIDRController: slices.Contains(d.needs, spec.ServiceCIDRController),
-		LendNamespace: d.sharesNamespace(), KeepDNS: d.keepsDNS(cidr), LoadBalancers: d.LoadBalancersOn(&what),
+		LendNamespace: d.sharesNamespace(), KeepDNS: d.isExclusiveAndKeepsDNS(cidr), LoadBalancers: d.LoadBalancersOn(&what),
 	}
 	if cidr != "" {
 		ranges, err := spec.ParseServiceCIDRs(cidr)

@@ -20,7 +20,7 @@ type Violation struct {
 	Breaks []spec.ID
 	// Formerly lists further requirements under which earlier releases of the suite reported this violation.
 	Formerly []spec.ID
-	// Field and Kind identify the bug. An empty Kind means that the status code is wrong.
+	// Field is the wrong Service field, and Kind says how it is wrong, such as bug.Duplicate. An empty Kind means that the status code is wrong.
 	Field, Kind string
 	// Subject, Expected and Observed are the text of the failure message. An empty Observed defaults to a description of the response.
 	Subject, Expected, Observed string

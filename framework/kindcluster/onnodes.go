@@ -34,7 +34,7 @@ func runOnNodes(ctx context.Context, all []nodes.Node, script func(i int) string
 	return output, errors.Join(errs...)
 }
 
-// withoutCommandLine removes the command line from an error of kind, because a script is long and may contain credentials.
+// withoutCommandLine strips the command line from an error of kind's exec package. That line has the whole script, which may contain credentials.
 func withoutCommandLine(err error) error {
 	if run := exec.RunErrorForError(err); run != nil && run.Inner != nil {
 		return run.Inner

@@ -23,18 +23,18 @@ const (
 
 // displayLimits limits how much of a failure is shown.
 type displayLimits struct {
-	factLines, relatedItems      int
-	rows, columns, legendEntries int // limits on the table's rows, columns and legend entries
+	factLines, maxRelatedRequirements int
+	rows, columns, legendEntries      int // limits on the table's rows, columns and legend entries
 }
 
 var (
-	fullLimits  = displayLimits{factLines: math.MaxInt, relatedItems: 6, rows: 8, columns: 5, legendEntries: 3}
-	briefLimits = displayLimits{factLines: 12, relatedItems: 6, rows: 8, columns: 5, legendEntries: 3}
+	fullLimits  = displayLimits{factLines: math.MaxInt, maxRelatedRequirements: 6, rows: 8, columns: 5, legendEntries: 3}
+	briefLimits = displayLimits{factLines: 12, maxRelatedRequirements: 6, rows: 8, columns: 5, legendEntries: 3}
 	// tighterLimits lists the limits that are tried in turn for a failure that does not fit on the screen.
 	tighterLimits = []displayLimits{
-		{factLines: 8, relatedItems: 2, rows: 8, columns: 5, legendEntries: 3},
-		{factLines: 6, relatedItems: 2, rows: 6, columns: 3, legendEntries: 2},
-		{factLines: 4, relatedItems: 0, rows: 4, columns: 3, legendEntries: 2},
+		{factLines: 8, maxRelatedRequirements: 2, rows: 8, columns: 5, legendEntries: 3},
+		{factLines: 6, maxRelatedRequirements: 2, rows: 6, columns: 3, legendEntries: 2},
+		{factLines: 4, maxRelatedRequirements: 0, rows: 4, columns: 3, legendEntries: 2},
 	}
 )
 

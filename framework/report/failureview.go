@@ -478,7 +478,7 @@ func (v *failureView) shortSentence() string {
 
 // relatedDetails returns the "Also" section, which lists the other requirements and checks that the failure affects.
 func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
-	if b.relatedItems == 0 {
+	if b.maxRelatedRequirements == 0 {
 		var counts []string
 		if n := len(v.Also); n > 0 {
 			counts = append(counts, counted(n, "more requirement")+" failed")
@@ -499,7 +499,7 @@ func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
 		for i, id := range ids {
 			texts[i] = string(id)
 		}
-		return shortList(texts, b.relatedItems)
+		return shortList(texts, b.maxRelatedRequirements)
 	}
 	var also []string
 	if len(v.Also) > 0 {
@@ -508,7 +508,7 @@ func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
 	if len(v.Blocked) > 0 {
 		also = append(also, "inconclusive until this is fixed: "+names(v.Blocked))
 	}
-	if n := len(v.OtherChecks); n > 0 && b.relatedItems < fullLimits.relatedItems {
+	if n := len(v.OtherChecks); n > 0 && b.maxRelatedRequirements < fullLimits.maxRelatedRequirements {
 		also = append(also, "failed in "+counted(n, "more check"))
 	} else if n > 0 {
 		also = append(also, fmt.Sprintf("failed in %s: %s", counted(n, "more check"), shortList(v.OtherChecks, 1)))

@@ -65,8 +65,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	return ""
 }
 
-// skipsOnlyOptionalFeatures reports whether c left untested only optional features that the user claimed through a wider profile, not by name (see
-// verdict.Claim.Waives). That includes load balancers, if the run may not create any. If c did not run, only its first requirement counts.
+// skipsOnlyOptionalFeatures reports whether every requirement that c left untested is waived (see verdict.Claim.Waives). Load balancers count as
+// optional if the run is forbidden to create them. If c did not run, only its first requirement counts.
 func (r *Report) skipsOnlyOptionalFeatures(c *CheckVerdict) bool {
 	if r.Selection == nil || !c.leftUntested() {
 		return false

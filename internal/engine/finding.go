@@ -49,7 +49,7 @@ func (f *finding) phaseIndex() int {
 
 func (st *Stage) requirementChooser() *naming.Check {
 	return &naming.Check{
-		History: st.runsHistories, Plan: st.usesSingleBatch, Updated: st.updatedRequirement, Plain: st.plainRequirement, Subject: st.subjectRequirement,
+		History: st.runsHistories, Plan: st.usesSingleBatch, Updated: st.updatedFieldRequirement, Plain: st.plainRequirement, Subject: st.subjectRequirement,
 		CanTest: func(id spec.ID) bool { return st.net.CanTest(id) && st.supports(id) },
 	}
 }

@@ -104,7 +104,7 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 			}
 		}
 	}
-	st.updatedRequirement = updated
+	st.updatedFieldRequirement = updated
 	var findings []finding
 	if len(scenarios) > 0 {
 		batches := st.splitIntoBatches(scenarios)
@@ -140,7 +140,7 @@ func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenari
 	if complete {
 		return
 	}
-	if !st.net.Has(spec.TwoNodes) && slices.Contains(twoNodeRequirements, st.updatedRequirement) {
+	if !st.net.Has(spec.TwoNodes) && slices.Contains(twoNodeRequirements, st.updatedFieldRequirement) {
 		check.LeaveUnjudged("a cluster with two schedulable nodes", "the scenarios need two nodes")
 	}
 	check.NeedClaimed(missing...)

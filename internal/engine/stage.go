@@ -25,8 +25,8 @@ type Stage struct {
 
 // stageMode holds the options that control how a Stage writes and probes its scenarios.
 type stageMode struct {
-	// plainRequirement is reported if a plain Service is unreachable. updatedRequirement covers the field that the scenarios update, if any.
-	plainRequirement, updatedRequirement spec.ID
+	// plainRequirement is reported if a plain Service is unreachable. updatedFieldRequirement covers the field that the scenarios update, if any.
+	plainRequirement, updatedFieldRequirement spec.ID
 	// controlFamilies are the IP families of the plain Services that detect a proxy sync: "4" (primary only) or "46" (both, which may sync separately).
 	controlFamilies string
 	// wrapBatchWrites, if set, is called with the function that writes a batch. Only the last state of each scenario is then written.

@@ -15,11 +15,11 @@ import (
 var clusterIPFaults = []faultEdit{
 	// These faults silently correct a new Service's invalid cluster IPs instead of rejecting them.
 	{rulebook.Fault("family-without-range-ignored", "An IP family that has no Service CIDR is ignored.",
-		spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured), changeOnCreate(func(r *Rules, svc *corev1.Service) {
+		spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured), withServiceModifiedOnCreate(func(r *Rules, svc *corev1.Service) {
 		svc.Spec.IPFamilies = slices.DeleteFunc(slices.Clone(svc.Spec.IPFamilies), func(f corev1.IPFamily) bool { return !slices.Contains(r.families, f) })
 	})},
 	{rulebook.Fault("cluster-ip-lenient", "A clusterIP that is not an IP address is ignored.",
-		spec.APIClusterIPSyntax, spec.APIClusterIPsValues), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPSyntax, spec.APIClusterIPsValues), withServiceModifiedOnCreate(func(_ *Rules, svc *corev1.Service) {
 		spec := &svc.Spec
 		spec.ClusterIPs = slices.DeleteFunc(slices.Clone(spec.ClusterIPs), func(s string) bool { _, ok := parseIP(s); return !ok && s != corev1.ClusterIPNone })
 		if i := slices.Index(spec.ClusterIPs, corev1.ClusterIPNone); i >= 0 && len(spec.ClusterIPs) > 1 {
@@ -30,19 +30,19 @@ var clusterIPFaults = []faultEdit{
 		}
 	})},
 	{rulebook.Fault("cluster-ips-contradiction", "If clusterIP and clusterIPs disagree, clusterIPs[0] is used.",
-		spec.APIClusterIPsFirst), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPsFirst), withServiceModifiedOnCreate(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) > 0 {
 			svc.Spec.ClusterIP = svc.Spec.ClusterIPs[0]
 		}
 	})},
 	{rulebook.Fault("cluster-ips-truncated", "Entries of clusterIPs after the second one are dropped.",
-		spec.APIClusterIPsAtMostTwo), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPsAtMostTwo), withServiceModifiedOnCreate(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) > 2 {
 			svc.Spec.ClusterIPs = svc.Spec.ClusterIPs[:2]
 		}
 	})},
 	{rulebook.Fault("cluster-ips-of-one-family", "A second address of the same family is dropped.",
-		spec.APIClusterIPsOnePerFamily), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPsOnePerFamily), withServiceModifiedOnCreate(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) != 2 {
 			return
 		}
@@ -197,8 +197,8 @@ var clusterIPFaults = []faultEdit{
 	}},
 }
 
-// changeOnCreate returns an edit that modifies a new Service before its cluster IPs are processed.
-func changeOnCreate(modify func(*Rules, *corev1.Service)) func(*book) {
+// withServiceModifiedOnCreate returns an edit that modifies a new Service before its cluster IPs are processed.
+func withServiceModifiedOnCreate(modify func(*Rules, *corev1.Service)) func(*book) {
 	return func(b *book) {
 		createPreparations.InsertBefore(b, clusterIPsFromClusterIP, func(r *Rules, svc, _ *corev1.Service) { modify(r, svc) })
 	}

@@ -49,8 +49,8 @@ type Session struct {
 	// beganAt is a lower bound for the time of the session's first connection, and lastUsedAt is an upper bound for the time of its last.
 	beganAt, lastUsedAt time.Duration
 	dueAt               time.Duration // time of the next connection; 0 once finished
-	// roundsAtPoolAdvance is the value of Rounds when an Expired client of the same Pool last connected, which may have advanced the shared round robin.
-	roundsAtPoolAdvance int
+	// roundsWhenExpiredPeerConnected is the value of Rounds when an Expired client of the same Pool last connected, which may have advanced the shared round robin.
+	roundsWhenExpiredPeerConnected int
 	// expectHold means that the next connection is within the timeout, so it must reach the same backend.
 	// If time is too short to test both that the session holds and that it expires, holdOnly or expireOnly selects one of the two.
 	expectHold, holdOnly, expireOnly bool
@@ -107,7 +107,7 @@ func (w *Watch) Run(all []Session) {
 		}
 		for i := range all {
 			if s := &all[i]; shared[s.Pool] {
-				s.roundsAtPoolAdvance = s.Rounds
+				s.roundsWhenExpiredPeerConnected = s.Rounds
 			}
 		}
 		markStuckSessions(all, groups)
@@ -208,7 +208,7 @@ func markStuckSessions(all []Session, groups [][]int) {
 	for _, members := range groups {
 		if slices.ContainsFunc(members, func(i int) bool {
 			s := &all[i]
-			return s.Expired || s.dueAt > 0 && s.Rounds-s.roundsAtPoolAdvance < minExpiryRounds
+			return s.Expired || s.dueAt > 0 && s.Rounds-s.roundsWhenExpiredPeerConnected < minExpiryRounds
 		}) {
 			continue
 		}

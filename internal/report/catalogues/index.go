@@ -24,7 +24,7 @@ import (
 type Index struct {
 	// Requirements holds the requirements without their statements, sources or notes.
 	Requirements *spec.Catalogue
-	// Checks are keyed by name. A catalogue's digest does not cover Go code, so a check can have several definitions.
+	// Checks maps a check's name to each definition that it has had. A check's code can change while the catalogue's digest stays the same.
 	Checks map[string][]Check
 	// Deviations are all the known deviations that were built in while the catalogue was current.
 	Deviations []Deviation

@@ -59,8 +59,8 @@ func (o Order) simulate(queues []*checkQueue, priorities map[string]int) {
 		}
 	}
 	for len(queues) > 0 {
-		// Start long queues early, or they would finish last. A queue is long if it exceeds a third of each worker's remaining work: a fast
-		// machine shortens that work, but not the waits in the queue.
+		// Start long queues early, or they would finish last. A queue is long if it exceeds longCheckDuration or a third of each worker's remaining
+		// work. The share is low because a fast machine speeds up the other work, but not the timeouts that these checks wait for.
 		now, longQueueTime := workers[0], min(work/time.Duration(3*len(workers)), longCheckDuration)
 		q := slices.MinFunc(queues, func(a, b *checkQueue) int {
 			return cmp.Or(cmp.Compare(a.nextStartTime(now), b.nextStartTime(now)), boolToInt(b.hasStarted)-boolToInt(a.hasStarted),

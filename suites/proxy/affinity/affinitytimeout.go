@@ -38,8 +38,8 @@ type affinityClients struct {
 	lastOutcomes  []candidate.Outcome // the outcome of the last connection of each pair
 }
 
-// servicesPerClientPod is how many Services each of three client pods connects to. Each pair of a pod and a Service has its own affinity
-// session, so three pods yield as many sessions as the measured source IPs of an external client do.
+// servicesPerClientPod lets three client pods stand in for the many source IPs of an external client. Each pair of a pod and a Service
+// is one affinity session, so each pod connects to this many Services to reach the same total.
 const servicesPerClientPod = (candidate.ClientAddresses - warmUpClientCount) / 3
 
 // affinityTimeoutFixture holds the pods that all affinityClients of a check share.

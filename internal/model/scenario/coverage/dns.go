@@ -71,7 +71,7 @@ var DNSDimensions = []DNSDimension{
 	}},
 }
 
-// dnsQuestions are the DNS queries of every state. The check starts to send a query only in the first state in which the query has a record.
+// dnsQuestions are the DNS queries of every state. The check skips a query until a state has a record for it, so that no empty answer is cached.
 var dnsQuestions = []scenario.Question{
 	{Type: candidate.A}, {Type: candidate.AAAA}, {Type: candidate.CNAME}, {Type: candidate.A, Below: "one"}, {Type: candidate.A, Below: "two"},
 	{Type: candidate.SRV, Below: "_web._tcp"}, {Type: candidate.SRV, Below: "_web._udp"}, {Type: candidate.SRV, Below: "_other._tcp"},

@@ -25,7 +25,7 @@ const (
 	behaviorChanges            // something else that a client can observe changes
 	flowMoves                  // an open UDP socket gets a new backend
 	backendKept                // session affinity survives
-	firstProbeFeature
+	probeFeatureBase
 )
 
 var (
@@ -35,7 +35,7 @@ var (
 
 // Feature numbers from firstValueFeature on stand for dimension values. Each dimension gets a block of maxValuesPerDimension numbers.
 const (
-	firstValueFeature     = firstProbeFeature + 20
+	firstValueFeature     = probeFeatureBase + 20
 	maxValuesPerDimension = 5
 )
 
@@ -54,7 +54,7 @@ func probeFeatures(v *scenario.Service, p scenario.Probe) []uint8 {
 	}
 	var all []uint8
 	for _, n := range []int{slices.Index(clientKinds, p.From), 6 + slices.Index(destinationKinds, p.To), 11 + p.Family/6, 13 + socket} {
-		all = append(all, uint8(firstProbeFeature+n))
+		all = append(all, uint8(probeFeatureBase+n))
 	}
 	return all
 }

@@ -102,16 +102,16 @@ func (b *builder) isWorthSending(index int, p scenario.Probe) bool {
 	if p.Former {
 		addressed = &b.States[index-1]
 	}
-	if !addressed.Has(p) || p.Node == scenario.ChangingNode && (state.Node.Absent || addressed.Service(p.Service).Distribution != "" && !b.proxyHasSeenZone(index)) {
+	if !addressed.Has(p) || p.Node == scenario.ChangingNode && (state.Node.Absent || addressed.Service(p.Service).Distribution != "" && !b.zoneChangedSinceProxyStart(index)) {
 		return false
 	}
 	out, specified := b.Cluster.Expect(b.Scenario, index, p)
 	return specified && (out.Backends == 0) == p.Former && b.CanSend(p, &out)
 }
 
-// proxyHasSeenZone reports whether the ChangingNode's zone label has changed since its proxy last started. Only then must the proxy know the zone:
+// zoneChangedSinceProxyStart reports whether the ChangingNode's zone label has changed since its proxy last started. Only then must the proxy know the zone:
 // kube-proxy can miss the zone that a node has at startup, and a separate check covers that case.
-func (b *builder) proxyHasSeenZone(index int) bool {
+func (b *builder) zoneChangedSinceProxyStart(index int) bool {
 	for ; index >= 0; index-- {
 		switch was, is := b.NodeBefore(index), b.States[index].Node; {
 		case is.Restart || was.Absent:

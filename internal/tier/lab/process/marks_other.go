@@ -2,7 +2,7 @@
 
 package process
 
-// EndMarked does nothing. There are no lab shells on this system, and leftovers of custom commands are not tracked.
+// EndMarked does nothing outside Linux. On Linux, it ends the processes whose environment marks them as part of a lab.
 func EndMarked(string) error { return nil }
 
 // Marked returns no processes; see EndMarked.
