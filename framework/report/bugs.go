@@ -54,6 +54,13 @@ func (f failure) showsBug(b bug.Bug) bool {
 	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
 }
 
+// mayShowBug is like showsBug, but also takes f for a failure of the requirement of its entry in the user's expectations file. A run does not
+// diagnose an expected failure, so it may report that failure under another requirement than a run without the file does.
+func (f failure) mayShowBug(b bug.Bug) bool {
+	x := f.knownDeviation()
+	return f.showsBug(b) || x != nil && x.Own && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(x.Requirement, c) })
+}
+
 // passedRequirements returns the requirements that held in at least one check that had no failure.
 func (r *Report) passedRequirements() map[spec.ID]bool {
 	all := map[spec.ID]bool{}

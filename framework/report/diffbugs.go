@@ -83,7 +83,7 @@ func (d *bugDiff) addFixedBugs() {
 	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotProvenFixed(f, d.old) == "" })
 	open = append(open, d.now.failures()...)
 	fixed := slices.DeleteFunc(d.old.bugsOf(failures), func(b bug.Bug) bool {
-		return slices.ContainsFunc(open, func(f failure) bool { return f.showsBug(b) })
+		return slices.ContainsFunc(open, func(f failure) bool { return f.mayShowBug(b) })
 	})
 	for _, f := range failures {
 		if k, x := slices.IndexFunc(fixed, f.showsBug), f.knownDeviation(); k >= 0 && (x == nil || x.Own) {
@@ -114,7 +114,7 @@ func (d *bugDiff) withdrawUntestedFixes() {
 		}
 		if why := d.now.whyNotProvenFixed(f, d.old); why != "" {
 			c.Kind, c.Why = Gone, "no fix is shown: "+why
-		} else if k := slices.IndexFunc(bugs, f.showsBug); k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.showsBug(bugs[k]) }) {
+		} else if k := slices.IndexFunc(bugs, f.showsBug); k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.mayShowBug(bugs[k]) }) {
 			c.Kind, c.Why = Relisted, ""
 		}
 	}

@@ -207,3 +207,14 @@ func TestARequirementThatAKnownBugNoLongerBlocksIsNotFixed(t *testing.T) {
 		t.Errorf("%+v", changes)
 	}
 }
+
+func TestABugThatAJobDoesNotDiagnoseIsNotFixed(t *testing.T) {
+	first, job := Build(runStartedAt(1), []check.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}), runStartedAt(2)
+	job.Expectations = parseUserExpectations(t, remoteAnswerYAML+"  also: proxy-hairpin\n")
+	passed := generatedCheckResult(localDropsID)
+	for fixed, results := range map[bool][]check.Result{true: {passed}, false: {passed, generatedCheckResult(spec.ProxyHairpin, remoteAnswerOverUDP)}} {
+		if changes := Changes(first, Build(job, results)); slices.ContainsFunc(changes, func(c Change) bool { return c.Kind == Fix }) != fixed {
+			t.Errorf("want fixed to be %t: %+v", fixed, changes)
+		}
+	}
+}
