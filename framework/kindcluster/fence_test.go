@@ -2,6 +2,7 @@ package kindcluster
 
 import (
 	"net/netip"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -27,6 +28,17 @@ func TestTheFenceSparesClientsOutside(t *testing.T) {
 		if at := strings.Index(chain, want); at < 0 || at < strings.LastIndex(before, "return") {
 			t.Errorf("want %q after the clients are spared, in\n%s", want, script)
 		}
+	}
+}
+
+func TestTheFenceGuardsTheUplinksAndSparesOtherInterfaces(t *testing.T) {
+	const node = `sysctl() { :; }
+nft() { [ "$1" != -f ] || cat; }
+ip() { case $1 in -4) echo default via 172.18.0.1 dev breth0 ;; -6) echo default via fc00::1 dev eth1 metric 1024 ;; esac; }
+`
+	rules, err := exec.CommandContext(t.Context(), "sh", "-ec", node+fenceScript(nil)).CombinedOutput()
+	if want := `oifname != { lo, eth0, "breth0", "eth1" } return`; err != nil || strings.Count(string(rules), want) != 2 {
+		t.Errorf("want %s before the rejections and before the counters, got %v:\n%s", want, err, rules)
 	}
 }
 
