@@ -37,6 +37,25 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 	declareCheck("lets the failure stand in a network that reaches new pods", unanswered(func(candidate.Pod) bool { return true }),
 		wantResult{verdict: NonConformant})
 
+	// betweenNodes returns a check body that expects want for an external client. From node-0, only the given clients reach the pods of other nodes.
+	betweenNodes := func(crosses func(candidate.Client) bool, want Want) TrafficBody {
+		return func(ctx context.Context, net *Network) {
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+				if fakeCandidate.pods[p.To.Addr()].Node != "node-0" && !crosses(p.From) {
+					return outcomeWith(candidate.Dropped)
+				}
+				return fakeCandidate.respondWithoutProxy(p)
+			}
+			net.Expect(ctx, "nothing", Case{From: Outside("node-0"), To: serviceVIP, Want: want})
+		}
+	}
+	inCluster := func(c candidate.Client) bool { return c.Gateway == "" }
+	declareCheck("accepts a drop if external clients reach only the pods of their gateway", betweenNodes(inCluster, Dropped()), wantResult{verdict: Conformant})
+	declareCheck("lets the failure stand in such a network", betweenNodes(inCluster, AnsweredBy(candidate.Pod{PodName: candidate.PodName{Name: "app"}})),
+		wantResult{verdict: NonConformant})
+	declareCheck("is unknown if pods do not reach other nodes either", betweenNodes(func(candidate.Client) bool { return false }, Dropped()),
+		wantResult{verdict: Unknown, reason: "positive control: the client (pod control-"})
+
 	declareCheck("starts no pod while the assertion holds", func(ctx context.Context, net *Network) {
 		net.plane = poolingDataPlane{net.plane}
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: Dropped()})

@@ -86,10 +86,18 @@ func overlapInTime(a, b candidate.Outcome) bool {
 }
 
 // stablePodAddress returns the address of a pod that backs no Service, so the check's changes do not affect requests to it. The address has
-// the IP family of the parameter like. If there are several nodes, the pod is not on the client's node, because most backends are not either.
+// the IP family of the parameter like. If possible, the pod is not on the client's node, because most backends are not either.
 func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, like netip.AddrPort) netip.AddrPort {
 	ginkgo.GinkgoHelper()
-	node := n.otherNode(from)
+	pod := n.stablePod(ctx, n.otherNode(from))
+	if n.stopsAtGateway(ctx, from, pod, familyOf(like.Addr())) {
+		pod = n.stablePod(ctx, from.Gateway)
+	}
+	return controlAddress(pod, like.Addr())
+}
+
+func (n *Network) stablePod(ctx context.Context, node string) candidate.Pod {
+	ginkgo.GinkgoHelper()
 	n.mu.Lock()
 	pod, started := n.controlTargetPods[node]
 	n.mu.Unlock()
@@ -99,7 +107,7 @@ func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, l
 		n.controlTargetPods[node] = pod
 		n.mu.Unlock()
 	}
-	return controlAddress(pod, like.Addr())
+	return pod
 }
 
 func (n *Network) otherNode(from candidate.Client) string {

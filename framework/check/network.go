@@ -46,6 +46,7 @@ type Network struct {
 	pooledPods              map[candidate.PodName]bool   // already running pods that Start reused
 	freeExternalIPs         []netip.Addr                 // the addresses that ExternalAddress can still return
 	controlTargetPods       map[string]candidate.Pod     // by node, the pods that During contacts directly to detect network loss
+	stoppingGateways        sync.Map                     // the results of stopsAtGateway
 	unassignedAddressErrors map[clientAndIPFamily]string // the ICMP error that each client gets for an unassigned address
 	usedClusterIPs          map[string]bool              // cluster IPs that Services of the check have had
 	clientPods              map[candidate.PodName]bool   // the check's own client pods

@@ -275,6 +275,9 @@ func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod can
 	if known := AddressOf(n.description.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
 		return known
 	}
+	if n.stopsAtGateway(ctx, client, pod, family) {
+		pod = n.controlPod(ctx, client, corev1.ProtocolTCP, true, true)
+	}
 	to := netip.AddrPortFrom(AddressOf(pod.Addresses, family), BackendPort)
 	o := n.send(ctx, candidate.Probe{From: client, To: to, Protocol: corev1.ProtocolTCP, Timeout: LossTimeout})[0][0]
 	if o.Result != candidate.Answered {

@@ -288,6 +288,9 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 	if decision.Answer == proxy.Forward && backend.Outside && !reachesExternalBackends.In(w.book).Do(from) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
+	if decision.Answer == proxy.Pass && !from.inCluster && backend.host != node && w.variants.Has(noTransitToPodsVariant) {
+		return candidate.Outcome{Result: candidate.Dropped}, false
+	}
 	f.backend, f.connectionEpoch = backend, backend.connectionEpoch
 	f.source = w.sourceAfterTunnel(f, from)
 	if decision.Answer == proxy.Forward && !replyComesFromServiceIP.In(w.book).Do(source, p.To) {

@@ -81,9 +81,9 @@ var _ = ginkgo.Describe("ipMode", func() {
 			net.Expect(ctx, "a load balancer IP with ipMode Proxy is set", slices.Concat(
 				kit.Calls(clients[0], a, check.AnsweredBy(balancer)), kit.Calls(clients[1], a, check.AnsweredBy(balancer)),
 				kit.Calls(check.Host(net.Node(1)), a, check.AnsweredBy(balancer)), kit.Calls(check.Host(net.Node(2)), a, check.AnsweredBy(balancer)),
-				casesViaEachNode(net, a, check.AnsweredBy(balancer)),
-				// The node ports, to which a load balancer would forward, must still work.
-				kit.Arrivals(net, 2, svc, nil, check.AnsweredByEach(all...)))...)
+				// Only the node of the balancer's pod has to route an external client there.
+				casesViaEachNode(net, a, check.NotBy(all...)), kit.Calls(check.Outside(net.Node(2)), a, check.AnsweredBy(balancer)),
+				kit.Arrivals(net, 2, svc, nil, check.AnsweredByEach(all...)))...) // a load balancer would forward to these node ports
 		})
 
 	traffic, vip := Outside(0, 2).To(LoadBalancerIP).Gets(EachOf(A0, B0, A1)), IPMode(corev1.LoadBalancerIPModeVIP)
