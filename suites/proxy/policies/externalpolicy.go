@@ -103,17 +103,17 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(served, unserved.Gets(Dropped)),
 		}})
 
-	engine.Declare(engine.Row{ID: "proxy-external-policy-scope-1", Requirement: spec.ProxyExternalPolicyScope,
+	engine.Declare(engine.Row{ID: "proxy-external-policy-scope-1", Requirement: spec.ProxyExternalPolicyScope, Options: engine.Options{check.MayFail(spec.ProxyExternalLocalNodeEndpoints)},
 		Title: "does not apply externalTrafficPolicy Local to cluster IP traffic", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
-				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // control: shows that the Local policy has taken effect
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)).About(spec.ProxyExternalLocalNodeEndpoints), // control: shows that the Local policy has taken effect
 				From(Pods(0, 2), Hosts(2, 1)).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
 		}})
 
-	engine.Declare(engine.Row{ID: "proxy-external-local-from-cluster-1", Requirement: spec.ProxyExternalLocalFromCluster,
+	engine.Declare(engine.Row{ID: "proxy-external-local-from-cluster-1", Requirement: spec.ProxyExternalLocalFromCluster, Options: engine.Options{check.MayFail(spec.ProxyExternalLocalNodeEndpoints)},
 		Title: "does not apply externalTrafficPolicy Local to in-cluster traffic to external and load balancer IPs", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
-				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // control: shows that the Local policy has taken effect
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)).About(spec.ProxyExternalLocalNodeEndpoints), // control: shows that the Local policy has taken effect
 				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Essential()),
 			When("a Service with both policies Local is created", Service("both", Selects(A0, B0, A1), TypeNodePort, ExternalIPs(2), Ingress(3), ExternalLocal, InternalLocal)).Then(
 				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Of("both")),

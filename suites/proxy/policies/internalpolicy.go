@@ -42,10 +42,10 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 			When("the node's only endpoint is removed", Absent(A2)).Then(unserved, served),
 		}})
 
-	engine.Declare(engine.Row{ID: "proxy-internal-policy-scope-1", Requirement: spec.ProxyInternalPolicyScope,
+	engine.Declare(engine.Row{ID: "proxy-internal-policy-scope-1", Requirement: spec.ProxyInternalPolicyScope, Options: engine.Options{check.MayFail(spec.ProxyInternalLocalNodeEndpoints)},
 		Title: "does not apply internalTrafficPolicy Local to node ports, external IPs and load balancer IPs", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, InternalLocal)).Then(
-				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), // control: shows that the Local policy has taken effect
+				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)).About(spec.ProxyInternalLocalNodeEndpoints), // control: shows that the Local policy has taken effect
 				Outside(0, 2).To(ExternalAddresses).Gets(EachOf(A0, B0, A1)).Essential()),
 		}})
 
