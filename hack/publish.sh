@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Judges an implementation by what it claims and publishes the bundle in reports/: publish.sh IMPLEMENTATION/VERSION/MODE [ARGUMENTS of certify]. `make reports` then
 # renews the index.
-#   kube-proxy/VERSION/MODE, kube-proxy/VERSION/MODE-CONFIGURATION (hack/candidates/kube-proxy), kube-apiserver/VERSION/etcd, kube-apiserver/VERSION/kine-BACKEND, kind/VERSION/MODE, cilium/VERSION/ebpf, cilium/VERSION/ebpf-FORWARDING, cilium/VERSION/kind, calico/VERSION/ebpf, coredns/VERSION/kubernetes, and any FOLDER of hack/candidates whose run.sh
+#   kube-proxy/VERSION/MODE, kube-proxy/VERSION/MODE-CONFIGURATION (hack/candidates/kube-proxy), kube-apiserver/VERSION/etcd, kube-apiserver/VERSION/kine-BACKEND, kind/VERSION/MODE, cilium/VERSION/ebpf, cilium/VERSION/ebpf-FORWARDING, cilium/VERSION/kind, calico/VERSION/ebpf, calico/VERSION/kind, coredns/VERSION/kubernetes, and any FOLDER of hack/candidates whose run.sh
 #   certifies into $BUNDLE (TEMPLATE)
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -62,6 +62,11 @@ cilium/*/kind)
 cilium/*/ebpf*)
   forwarding=${mode#ebpf} # empty, or a dash and its name
   CILIUM_VERSION=$version hack/candidates/cilium/run.sh ${forwarding:+"${forwarding#-}"} "$@" || code=$?
+  ;;
+calico/*/kind)
+  CALICO_VERSION=$version bin/conformance certify --out "$BUNDLE" --tier kind --kind-cluster hack/candidates/kind-config.yaml \
+    --kind-setup 'hack/candidates/calico/kind/setup.sh {name}' --proxy-daemonset calico-node \
+    --implementation hack/candidates/calico/kind/implementation.yaml "$@" || code=$?
   ;;
 calico/*/ebpf)
   CALICO_VERSION=$version hack/candidates/calico/run.sh "$@" || code=$?

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# setup.sh CLUSTER installs Cilium in a kind cluster without a pod network or kube-proxy. It is a --kind-setup command, and needs helm.
+# setup.sh CLUSTER installs Cilium in a kind cluster without a pod network or kube-proxy. It needs helm, and also works as a --kind-setup command.
 #
 #   CILIUM_VERSION         version of the chart (default 1.20.2)
 #   CILIUM_CHART           a chart archive, directory or URL, in place of the official repository
@@ -9,14 +9,13 @@
 #   CILIUM_VALUES          a file with further Helm values
 set -euo pipefail
 cluster=${1:?usage: setup.sh CLUSTER}
-: "${KUBECONFIG:?must be the kubeconfig of that cluster}"
 here=$(dirname "$0")
 on() { "${KIND_EXPERIMENTAL_PROVIDER:-docker}" exec -i "$@"; }
 kubectl() { on "$cluster-control-plane" kubectl --kubeconfig /etc/kubernetes/admin.conf "$@"; }
 
 imports=()
 for node in $(kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'); do
-  on "$node" sh <"$here/prepare-node.sh"
+  on "$node" sh -s /run/node-cgroup <"$here/../../prepare-kind-node.sh"
   if [ -n "${CILIUM_IMAGE_ARCHIVE-}" ]; then
     on "$node" ctr --namespace k8s.io images import - <"$CILIUM_IMAGE_ARCHIVE" &
     imports+=($!)
@@ -30,7 +29,7 @@ pods=$(on "$cluster-control-plane" sed -n 's/^ *podSubnet: *//p' /kind/kubeadm.c
 has() { if [[ $pods == *"$1"* ]]; then echo true; else echo false; fi; }
 server=$(kubectl get endpointslice kubernetes -o 'jsonpath={.endpoints[0].addresses[0]}')
 
-helm upgrade --install cilium "${chart[@]}" --kubeconfig "$KUBECONFIG" --namespace kube-system \
+helm upgrade --install cilium "${chart[@]}" --kube-context "kind-$cluster" --namespace kube-system \
   --values "$here/values.yaml" ${CILIUM_VALUES:+--values "$CILIUM_VALUES"} \
   --set "ipv4.enabled=$(has .),ipv6.enabled=$(has :),k8sServiceHost=$server,k8sServicePort=6443" \
   ${CILIUM_IMAGE:+--set-string "image.override=$CILIUM_IMAGE"} \

@@ -1,21 +1,22 @@
 #!/bin/sh
-# Runs in each node before Cilium starts. Nodes share the host's kernel, and this keeps Cilium's effects inside them.
+# prepare-kind-node.sh DIRECTORY runs in each kind node before an eBPF proxy starts, and mounts the node's cgroup at DIRECTORY.
+# Nodes share the host's kernel, and this keeps the proxy's effects inside them.
 set -eu
 
 mountpoint -q /sys/fs/bpf || mount -t bpf bpf /sys/fs/bpf
 
 # Socket load balancing applies to every process below the cgroup that the agent gets. The host's root cgroup has no
 # cgroup.type, and a process from outside the node has the ID 0.
-root=/run/node-cgroup
-mkdir -p $root
-mountpoint -q $root || mount --bind "$(findmnt -n -o TARGET -t cgroup2 | head -n 1)" $root 2>/dev/null || mount -t cgroup2 none $root
-pids=$(find $root -name cgroup.procs -exec cat {} + 2>/dev/null || true)
-if ! [ -e $root/cgroup.type ] || echo "$pids" | grep -qx 0 || ! echo "$pids" | grep -qx 1; then
-  echo "cilium: node $(hostname) has no cgroup v2 subtree of its own; use a host with cgroup v2 and private cgroup namespaces" >&2
+root=$1
+mkdir -p "$root"
+mountpoint -q "$root" || mount --bind "$(findmnt -n -o TARGET -t cgroup2 | head -n 1)" "$root" 2>/dev/null || mount -t cgroup2 none "$root"
+pids=$(find "$root" -name cgroup.procs -exec cat {} + 2>/dev/null || true)
+if ! [ -e "$root/cgroup.type" ] || echo "$pids" | grep -qx 0 || ! echo "$pids" | grep -qx 1; then
+  echo "node $(hostname) has no cgroup v2 subtree of its own; use a host with cgroup v2 and private cgroup namespaces" >&2
   exit 1
 fi
 
-# The agent would set kernel.timer_migration and, irreversibly, kernel.unprivileged_bpf_disabled for the whole host. A read-only
+# Cilium would set kernel.timer_migration and, irreversibly, kernel.unprivileged_bpf_disabled for the whole host. A read-only
 # mount is not enough, because the chart asks for a writable one and recent versions of runc remount it. So plain files take the
 # place of both settings. They have the values that the agent wants, and its hostPath volume includes them.
 mount --bind /proc/sys/kernel /proc/sys/kernel
