@@ -31,8 +31,9 @@ type Session struct {
 	// Choices is the number of backends that a new session can get. Sessions with the same Pool share one round-robin rotation.
 	Choices int
 	Pool    any
-	// Groups holds a key for each set of similar sessions that includes this session. Members of a group must not share an affinity entry in a proxy. The first
-	// key names the kind of traffic path. If a session has time for only one test, keeping or expiring, Run divides each kind's sessions between the two.
+	// Groups holds a key for each trait of the session, such as its IP family. Run pools the results of the sessions that have a key, to show sooner that none of
+	// them expires. So the caller must not give one key to sessions that a proxy may treat as one. The first key is the kind of traffic path: if there is time to
+	// test only that a session lasts or that it expires, Run divides the sessions of each kind between the two tests.
 	Groups []any
 
 	// Backend is the pod that the client is pinned to, or "" if unknown.
