@@ -39,5 +39,6 @@ func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, requ
 	if dropped(err) {
 		observed := fmt.Sprintf("the server dropped it %d times in a row, and answered another write after each", pairs)
 		As("a write to Services").Expected("a response").Observed("%s", observed).AssertAbout(current.declared.Requirements[0], request+": "+observed)
+		Abort("the server drops %s, which the check depends on", request) // the cause is that bug and not the environment, so a baseline can cover it
 	}
 }

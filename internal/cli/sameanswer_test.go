@@ -54,6 +54,15 @@ func TestOnlyAllChecksOfARequirementMakeItsPassUnexpected(t *testing.T) {
 	expectCommandPrints(t, dir, 1, "update the list", "run --focus proxy-dns-reverse --expectations k.yaml")
 }
 
+func TestABaselineCoversTheChecksThatADroppedWriteEnds(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const run = "run --focus alloc-service-cidr-overlap-unique --fault dynamic-create-resets"
+	expectExit(t, dir, 1, run)
+	expectExit(t, dir, 0, "report baseline conformance-report --update k.yaml")
+	expectExit(t, dir, 0, run+" --expectations k.yaml")
+}
+
 func TestARerunDoesNotDisplaceAShard(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
