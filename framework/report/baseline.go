@@ -128,8 +128,8 @@ func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 				return f.check == o.check || slices.Contains(o.check.BlockedBy[o.Requirement], f.Requirement)
 			},
 			func(f failure) bool { return f.Requirement == o.Requirement },
-			func(f failure) bool { return f.check.Suite == o.check.Suite },
 			failure.rejectsValidWrite,
+			func(f failure) bool { return f.check.Suite == o.check.Suite },
 		} {
 			if i < 0 {
 				i = slices.IndexFunc(u.bugs, func(b bug.Bug) bool {

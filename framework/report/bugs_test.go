@@ -190,6 +190,16 @@ func TestOnlyARejectedWriteBlocksAnotherSuite(t *testing.T) {
 	}
 }
 
+func TestARejectedWriteIsALikelierCauseThanAnyBugOfTheSameSuite(t *testing.T) {
+	blocked := resultWithFailedCases(localDropsID, "b").WithOutcomes([]check.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: "why"}})
+	rejected := resultWithFailedCases(spec.APITypeChange, "a", bug.Facts{Request: "patch", Field: "spec.type", Observed: "http-422"})
+	rejected.Suite = string(spec.APISchema)
+	_, notes, err := Build(Run{}, []check.Result{resultWithFailedCases(spec.ProxyHairpin, "c", noAnswerOverUDP), rejected, blocked}).UpdateBaseline("", nil)
+	if want := "check that api-type-change is the reason"; err != nil || !strings.Contains(strings.Join(notes, "\n"), want) {
+		t.Errorf("the notes lack %q: %q, %v", want, notes, err)
+	}
+}
+
 func TestAnUpdateKeepsWhatTheUserWrote(t *testing.T) {
 	r := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b"), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)})
 	const fixed = "- {requirement: proxy-hairpin, observed: no-answer, reason: old} # ours\n"
