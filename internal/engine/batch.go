@@ -25,7 +25,7 @@ type batchMember struct {
 	lastBackendByProbe map[scenario.Probe]int
 	// sessionPins maps each probe, ignoring its request count, to the backend that session affinity has pinned the client to, if that is known.
 	sessionPins map[scenario.Probe]sessionPin
-	// rejected is set once the API server rejects a write. lostNodePort is also set if the cause was a node port taken by another Service.
+	// rejected is set once the API server rejects a write. lostNodePort is also set if the cause was a node port that is taken or leaked.
 	rejected, lostNodePort bool
 	// stopped is set once a probe has failed. findings describes the failures.
 	stopped  bool

@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // checkJob is a run of one check against the reference implementation.
@@ -64,7 +65,8 @@ func shuffledScenariosBody(rounds int) func(context.Context, *Stage) {
 }
 
 // portStealingBody returns a check body in which other Services take the node ports that a scenario picks, up to the given count.
-func portStealingBody(count int) func(context.Context, *Stage) {
+// If deleted is set, each of them is deleted at once, which leaks its port if a fault says so.
+func portStealingBody(count int, deleted bool) func(context.Context, *Stage) {
 	return func(ctx context.Context, st *Stage) {
 		pick, left := st.pickFreeNodePort, count
 		st.pickFreeNodePort = func(ctx context.Context) int32 {
@@ -74,6 +76,9 @@ func portStealingBody(count int) func(context.Context, *Stage) {
 				other := kit.Exposed(st.net.Name("other"), kit.WithoutSelector())
 				other.Spec.Type, other.Spec.Ports[0].NodePort = corev1.ServiceTypeNodePort, port
 				st.net.Expose(ctx, other)
+				if deleted {
+					st.net.Delete(ctx, other.Name)
+				}
 			}
 			return port
 		}
@@ -85,9 +90,12 @@ func portStealingBody(count int) func(context.Context, *Stage) {
 // Ginkgo can run specs only once per process, so this one test runs all jobs.
 func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 	jobs := map[string]*checkJob{
-		"a lost port":           {body: portStealingBody(1), want: report.ExitConformant},
-		"a lost port and a bug": {body: portStealingBody(1), faults: "no-affinity", want: report.ExitNonConformant},
-		"only lost ports":       {body: portStealingBody(100), want: report.ExitUnknown},
+		"a lost port":             {body: portStealingBody(1, false), want: report.ExitConformant},
+		"a lost port and a bug":   {body: portStealingBody(1, false), faults: "no-affinity", want: report.ExitNonConformant},
+		"only lost ports":         {body: portStealingBody(100, false), want: report.ExitUnknown},
+		"a leaked port":           {body: portStealingBody(1, true), faults: "delete-keeps-node-ports", want: report.ExitConformant},
+		"a leaked port and a bug": {body: portStealingBody(1, true), faults: "delete-keeps-node-ports no-affinity", want: report.ExitNonConformant},
+		"only leaked ports":       {body: portStealingBody(100, true), faults: "delete-keeps-node-ports", want: report.ExitUnknown},
 	}
 	for faults, want := range map[string]int{
 		"internal-local-with-distribution-unserved":             report.ExitNonConformant,
@@ -128,6 +136,11 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 	for name, j := range jobs {
 		if got := report.Build(j.run, j.results).ExitCode(); got != j.want || len(j.results) == 0 {
 			t.Errorf("%s: exit code %d, want %d: %+v", name, got, j.want, j.results)
+		}
+	}
+	for _, r := range jobs["only leaked ports"].results {
+		if got := r.Outcomes[0].Reason; got != verdict.Precondition {
+			t.Errorf("with only leaked ports, the reason is %q, which a baseline cannot cover", got)
 		}
 	}
 }

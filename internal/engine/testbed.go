@@ -28,6 +28,7 @@ type testbed struct {
 	omitsTopologyHints bool          // if set, scenarios use no topology hints
 	usedSlotCount      int           // the number of scenarios so far; a scenario's number (slot) selects its names and addresses
 	pickFreeNodePort   func(context.Context) int32
+	leakedPortCount    int
 	// sourcePorts holds the consecutive source ports assigned to probes with SamePort, keyed by client and destination.
 	sourcePorts     map[candidate.Probe]int
 	firstSourcePort int
@@ -90,20 +91,34 @@ func (tb *testbed) startBackends(ctx context.Context, scenarios []scenario.Scena
 	tb.env.Backends = pods
 }
 
-// applyState writes the state at index, and reports whether the API server accepted it. lostNodePort means that another Service took a
-// chosen node port before it was requested. If the parameter required is true, any other rejection ends the check as unknown.
+// applyState writes the state at index, and reports whether the API server accepted it. lostNodePort means that a chosen node port
+// was not free after all: another Service took it first, or the server had leaked it. If the parameter required is true, any other rejection ends the check as unknown.
 func (tb *testbed) applyState(ctx context.Context, p *scenario.Applier, index int, required bool) (accepted, lostNodePort bool) {
 	ginkgo.GinkgoHelper()
 	rejected, err := p.Apply(ctx, index)
 	check.Must(err)
+	isAllocated := func(port int32) bool {
+		return tb.net.NodePortsInUse(ctx)[port] || required && tb.toleratesLeakOf(ctx, port)
+	}
 	for id, err := range rejected {
-		if p.LostNodePort(id, tb.net.NodePortsInUse(ctx)) {
+		if p.LostNodePort(id, isAllocated) {
 			lostNodePort = true
 		} else if required {
 			check.Abort("a setup request of the check was rejected: %v", err)
 		}
 	}
 	return len(rejected) == 0, lostNodePort
+}
+
+// toleratesLeakOf reports whether the server refuses a node port that no Service has, and the check should try another. It does so only a few
+// times, so that a server that refuses many ports ends the check with its own rejection.
+func (tb *testbed) toleratesLeakOf(ctx context.Context, port int32) bool {
+	ginkgo.GinkgoHelper()
+	if tb.leakedPortCount == maxPortAttempts-1 || tb.net.GrantsNodePort(ctx, port) {
+		return false
+	}
+	tb.leakedPortCount++
+	return true
 }
 
 // The source ports of generated probes lie below those that other checks set explicitly (kit.FirstChosenPort).

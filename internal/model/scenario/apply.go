@@ -74,16 +74,19 @@ func (p *Applier) Apply(ctx context.Context, index int) (rejected map[int]*apier
 	return rejected, nil
 }
 
-// LostNodePort reports whether Service id requests a node port that a Service outside this scenario has taken. inUse holds all allocated node ports.
-func (p *Applier) LostNodePort(id int, inUse map[int32]bool) bool {
-	others := maps.Clone(inUse)
+// LostNodePort reports whether Service id requests a node port that is allocated, but not to a Service of this scenario.
+func (p *Applier) LostNodePort(id int, isAllocated func(port int32) bool) bool {
+	own := map[int32]bool{}
 	for _, svc := range p.storedServices {
 		for _, port := range svc.Spec.Ports {
-			delete(others, port.NodePort)
+			own[port.NodePort] = true
 		}
 	}
 	v := p.state.Service(id)
-	return v != nil && slices.ContainsFunc(v.Ports, func(port Port) bool { return others[p.nodePorts[port.NodePort]] })
+	return v != nil && slices.ContainsFunc(v.Ports, func(port Port) bool {
+		requested := p.nodePorts[port.NodePort]
+		return requested != 0 && !own[requested] && isAllocated(requested)
+	})
 }
 
 // ApplyWith is like Apply, but calls write to send each request. That callback must return the stored Service, or nil for other kinds of object.

@@ -189,7 +189,7 @@ func TestOnlyAnotherServiceExplainsARejectedNodePort(t *testing.T) {
 			stored.Spec.Ports[0].NodePort = c.holds
 			return stored
 		})
-		if lost := p.LostNodePort(0, map[int32]bool{c.used: true}); lost != c.lost {
+		if lost := p.LostNodePort(0, func(port int32) bool { return port == c.used }); lost != c.lost {
 			t.Errorf("%s: lost is %t", c.name, lost)
 		}
 	}
