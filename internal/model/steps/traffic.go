@@ -130,7 +130,7 @@ func (t Traffic) Of(services ...string) (all Traffic) {
 // Port limits the traffic to the Service ports with the given indexes. By default, 0 is TCP and 1 is UDP.
 func (t Traffic) Port(positions ...int) Traffic { return t.edit(func(p *path) { p.ports = positions }) }
 
-// FirstNodePort, as an argument of UnusedPorts, stands for the number of the Service's first node port.
+// FirstNodePort is an argument of UnusedPorts that stands for the number of the Service's first node port.
 const FirstNodePort = -1
 
 // UnusedPorts sends the traffic to each of these numbers, which the Service does not have at that address.
