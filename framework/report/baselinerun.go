@@ -127,12 +127,12 @@ func (u *baselineUpdate) runToRecord() *Experiment {
 	return recorded
 }
 
-// exceedsRecordedRun reports whether this run tested cases that u.run, the run to be recorded in the expectations file, does not test.
+// exceedsRecordedRun reports whether this run tested cases that u.runToWrite, the run to be recorded in the expectations file, does not test.
 func (u *baselineUpdate) exceedsRecordedRun() bool {
 	return u.runToWrite != nil && !u.runToWrite.includes(u.experiment())
 }
 
-// recordRun returns the text of the file with its run field set to u.run.
+// recordRun returns the text of the file with its run field set to u.runToWrite.
 func (u *baselineUpdate) recordRun(text []byte) []byte {
 	if u.runToWrite == nil || u.file.Run != nil && *u.file.Run == *u.runToWrite {
 		return text

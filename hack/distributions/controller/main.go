@@ -23,7 +23,7 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
-// externalResources is a directory with a marker file for each simulated load balancer and listener, which have no Kubernetes API object.
+// externalResourceDir is a directory with a marker file for each simulated load balancer and listener, which have no Kubernetes API object.
 type externalResourceDir string
 
 func (l externalResourceDir) setExists(kind string, svc *corev1.Service, exists bool) {

@@ -39,7 +39,7 @@ type Applier struct {
 	writtenEndpoints map[int]metav1.Object
 	// storedServices holds the Services as the server returned them. formerServices is a copy of that map from before the last Apply.
 	storedServices, formerServices map[int]*corev1.Service
-	nodePorts                      map[int]int32
+	nodePorts                      map[int]int32 // the real port that each node port number of the scenario requests
 	freeClusterIPs                 []netip.Addr
 	// firstIngressIPs maps the ID of each Provisioned Service to the first load balancer IP that it was given.
 	firstIngressIPs map[int]string

@@ -52,7 +52,7 @@ func Selects(backends ...Backend) Setting {
 	}
 }
 
-// Selector gives the Service one of the predefined selectors of package scenario. It is for steps that do not state their expected results.
+// Selector gives the Service one of the predefined selectors of package scenario. Unlike Selects, it works in steps whose results the oracle computes.
 func Selector(s scenario.Selector) Setting {
 	return ifSupported(spec.ProxySelectorAllLabels, func(d *Draft) { d.Selector = s })
 }

@@ -82,7 +82,7 @@ func requirementsReportedAsFixed(first, job *report.Report) (ids []string) {
 		ids = append(ids, string(x.Requirement))
 	}
 	for _, c := range report.Changes(first, job) {
-		if c.Kind == report.Fix && check.Verdict(c.Old) != check.Unknown { // report diff lists a pass after an inconclusive result under other changes
+		if c.Kind == report.Fix && check.Verdict(c.Old) != check.Unknown { // an inconclusive result was no bug, so a later pass is no fix
 			ids = append(ids, string(c.Requirement))
 		}
 	}
