@@ -240,7 +240,7 @@ func (u *baselineUpdate) replacementBugs(e baselineEntry, covered []failure, tes
 	return all
 }
 
-// addOrMergeEntry appends e and returns true. If e can be merged with an entry for the same bug without losing user edits, add merges them and returns false.
+// addOrMergeEntry appends e and returns true. If e can be merged with an entry for the same bug without losing user edits, it merges them and returns false.
 func (u *baselineUpdate) addOrMergeEntry(e baselineEntry) bool {
 	for i, other := range u.entries {
 		if other.bug() != e.bug() || other.Check != "" || other.excludes(&u.Candidate) != "" {

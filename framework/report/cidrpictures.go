@@ -43,8 +43,8 @@ const gridWidth, gridHeight = 400, 100
 
 const maxCIDRPictures = 24
 
-// cidrPictures returns a picture for each Service CIDR in which a check recorded addresses. Failures come first, then the largest CIDR of each IP
-// family. Each picture shows a failed check if there is one, and otherwise the check with the most addresses.
+// cidrPictures returns a picture for each Service CIDR in which a check recorded addresses. Failures come first, then IPv4 before IPv6, and larger
+// CIDRs before smaller ones. Each picture shows a failed check if there is one, and otherwise the check with the most addresses.
 func (r *Report) cidrPictures() (all []cidrPicture) {
 	best := map[netip.Prefix]*cidrPicture{}
 	weight := func(p *cidrPicture) []int {

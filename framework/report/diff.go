@@ -105,7 +105,7 @@ func Changes(old, now *Report) (all []Change) {
 }
 
 // failsIntermittently reports whether built-in, intermittent known deviations explain every failure of a requirement. Entries in the user's
-// expectations file do not count, because a generated baseline marks them all as intermittent.
+// expectations file do not count, because a generated baseline may mark them as intermittent without evidence that they are.
 func (r *Report) failsIntermittently(v RequirementVerdict) (found bool) {
 	for _, c := range r.checksOf(v.ID) {
 		if c.VerdictOn(v.ID) != check.NonConformant {

@@ -182,7 +182,7 @@ var executableDigest = sync.OnceValues(func() (string, error) {
 	return fmt.Sprintf("sha256:%x", h.Sum(nil)), nil
 })
 
-// essentialFlagForCertify returns the value that certify uses for --essential: true unless the user passes --slow or --essential=false.
+// essentialFlagForCertify returns the value that certify uses for --essential: the value that the user passed, or else true unless --slow is set.
 func (f *runFlags) essentialFlagForCertify() bool {
 	return f.Essential || !f.Slow && !f.flagSet.Changed("essential")
 }

@@ -43,7 +43,7 @@ var featureOfDeclaration = map[spec.Declarable]string{
 	spec.AffinityScope: spec.FeatureSessionAffinity, spec.AffinityTimer: spec.FeatureSessionAffinity, spec.NodePortLoopback: spec.FeatureNodePort,
 }
 
-// readImplementation reads and validates an implementation file. An error is one line that starts with the file name and line number.
+// readImplementation reads and validates an implementation file. An error is one line that names the file and, if it is known, the line number.
 func readImplementation(path string) (*implementation, error) {
 	data, err := yamlfile.ReadFile(path)
 	if err != nil {

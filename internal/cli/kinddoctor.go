@@ -89,7 +89,7 @@ func countRunnableChecks(p *pipeline.Plan, units []schedule.Unit) (n int) {
 	return n
 }
 
-// predictedDescription describes a cluster that does not exist yet. It has every capability that its options do not rule out.
+// predictedDescription describes a cluster that does not exist yet. It lacks VirtualClock, PodObjects, SCTP, and the capabilities that its options rule out.
 func predictedDescription(c *kindcluster.Options) candidate.Description {
 	mode, proxy := candidate.ProxyModeCapability(cmp.Or(c.ProxyMode, candidate.DefaultProxyMode)), c.ProxyMode != kindcluster.NoProxy
 	lacks := map[spec.Capability]bool{

@@ -104,7 +104,7 @@ func addDefaultingStep(modify defaulting) func(*book) {
 	return func(b *book) { serviceDefaults.Append(b, modify) }
 }
 
-// resetInapplicableFields resets every field that does not apply to the Service's type to its old value, whatever the request sets.
+// resetInapplicableFields resets the fields that do not apply to the Service's type, whatever the request sets: node ports to 0, and the others to their old values.
 func resetInapplicableFields(svc, old *corev1.Service) {
 	spec, before := &svc.Spec, &old.Spec
 	if !hasClusterIP(svc) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// SumsFile holds the SHA-256 digest of every other file, as sha256sum writes and checks it.
+// SumsFile holds the SHA-256 digest of every other file except SignatureFile, as sha256sum writes and checks it.
 const SumsFile = "SHA256SUMS"
 
 // checksumFileContent returns the content of SumsFile. It omits the signature, which is computed from this content.
