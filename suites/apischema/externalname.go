@@ -30,7 +30,7 @@ func patchFromExternalName(typ corev1.ServiceType, more string) string {
 	return fmt.Sprintf(`{"spec":{"type":%q,"externalName":null,"ports":[{"port":80}],"selector":{"app":"a"}%s}}`, typ, more)
 }
 
-// fieldsInvalidForExternalName maps each field that type ExternalName forbids to a function that sets a value valid for another type.
+// fieldsInvalidForExternalName maps some of the fields that type ExternalName forbids to functions that set a value valid for another type.
 var fieldsInvalidForExternalName = map[string]func(*corev1.ServiceSpec){
 	"externalTrafficPolicy":         func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal },
 	"allocateLoadBalancerNodePorts": func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(false) },

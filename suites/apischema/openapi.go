@@ -82,7 +82,7 @@ func mustGetCoreV1Schema(schemas map[string]openAPISchema, name string) openAPIS
 	return schemas["io.k8s.api.core.v1."+name]
 }
 
-// documentedFieldTypes maps each type in the Service v1 API reference to its fields and their types.
+// documentedFieldTypes maps each type in the Service v1 API reference to its fields and their types. It omits trafficDistribution and ipMode.
 var documentedFieldTypes = map[string]map[string]string{
 	"Service": {"apiVersion": "string", "kind": "string", "metadata": "ObjectMeta", "spec": "ServiceSpec", "status": "ServiceStatus"},
 	"ServiceSpec": {

@@ -41,7 +41,7 @@ func withExternalPolicyLocal() check.ServiceOption {
 	return func(s *corev1.Service) { s.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal }
 }
 
-// typeChangePatch returns a merge patch that changes the type, and sets only what the new type requires. The
+// typeChangePatch returns a merge patch that changes the type, and sets what the new type requires. A change to LoadBalancer also sets loadBalancerSpecJSON. The
 // last argument holds extra spec fields as JSON.
 func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	if to == corev1.ServiceTypeLoadBalancer && from != to {

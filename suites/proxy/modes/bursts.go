@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// readinessFlipCount is how often a check toggles each pod's readiness in a row. serviceCreateCount is how often a check (re)creates the same Service.
+// readinessFlipCount is the minimum number of readiness updates per pod and round. serviceCreateCount is how often a check (re)creates the same Service.
 const readinessFlipCount, serviceCreateCount = 9, 6
 
 // expectEndpointReadiness waits until both the EndpointSlices and the Endpoints object of svc show the given readiness for each IP.

@@ -17,7 +17,7 @@ import (
 )
 
 // wantRandomPodOrder returns the expectation that the pods respond equally often, in no fixed order. To rule out round robin, the same pod must
-// respond twice in a row about as often as it would by chance. A correct proxy fails this with a probability of at most check.FalseAlarm.
+// respond twice in a row about as often as it would by chance. A correct proxy fails each of the two tests with a probability of at most check.FalseAlarm.
 func wantRandomPodOrder(pods ...candidate.Pod) check.Want {
 	unordered := check.Want{Text: "in no fixed order", Met: func(os []candidate.Outcome) bool {
 		inARow := 0

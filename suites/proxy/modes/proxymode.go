@@ -21,7 +21,7 @@ var unusedCIDRs = []string{"203.0.113.0/24", "2001:db8:203::/48"}
 // nftablesVersions are the releases that enable the NFTablesProxyMode feature gate by default.
 const nftablesVersions = ">=1.31"
 
-// currentAndOtherMode returns the proxy mode that the cluster's regular nodes use, and a different mode.
+// currentAndOtherMode returns nftables and iptables if the cluster's regular nodes use nftables mode, and iptables and nftables otherwise.
 func currentAndOtherMode(net *check.Network) (current, other string) {
 	if net.Has(spec.NFTablesMode) {
 		return candidate.NFTables, candidate.IPTables

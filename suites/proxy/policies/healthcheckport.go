@@ -26,8 +26,8 @@ func wantNoHealthyResponse(svc *corev1.Service) check.Want {
 	}}
 }
 
-// healthCheckCases returns a case for the healthCheckNodePort of each node. If wantServed is true, the i-th node must respond as a node with
-// endpointCounts[i] local endpoints does. Otherwise no node may report svc as healthy.
+// healthCheckCases returns a case for the healthCheckNodePort of each node in endpointCounts. If wantServed is true, the i-th node must respond as a node with
+// endpointCounts[i] local endpoints does. Otherwise none of them may report svc as healthy.
 func healthCheckCases(net *check.Network, svc *corev1.Service, wantServed bool, endpointCounts ...int) (cases []check.Case) {
 	ginkgo.GinkgoHelper()
 	for i, n := range endpointCounts[:min(len(endpointCounts), kit.NodeCount(net))] {

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectProtocolForwarded asserts that a Service port with the given protocol is forwarded for every kind of client.
+// expectProtocolForwarded asserts that a Service port with the given protocol is forwarded for pods and nodes, and with SCTP for external clients too.
 func expectProtocolForwarded(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
 	ginkgo.GinkgoHelper()
 	// The pods also listen on a TCP port, which the framework probes directly to verify that the clients have connectivity.
