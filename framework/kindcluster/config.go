@@ -42,7 +42,7 @@ type Options struct {
 	Workers int
 	// Spares is the number of extra workers that a check can reserve for itself (candidate.SpareLabel).
 	Spares int
-	// APIOnly says that no check will send traffic or start pods. The nodes then get a lower CPU weight than those of other clusters.
+	// APIOnly says that no check will send traffic or start pods. Unless Lasting is set, the nodes then get a lower CPU weight than those of other clusters.
 	APIOnly bool
 	// Isolated blocks traffic from leaving the cluster, including the upstream DNS queries of pods. Nodes can still pull images. Pods that the
 	// SetUp command installs may need the network, so with SetUp only the addresses and DNS names that tests use are blocked.

@@ -140,8 +140,8 @@ if [ "$2" = host.docker.internal ]; then exec /usr/bin/getent -s files "$@"; fi
 exec /usr/bin/getent "$@"
 `
 
-// bootMounts writes the given files, keyed by their path on a node, to dir, and returns the mounts for them. If Docker cannot see dir, it
-// mounts empty directories instead. That is harmless, because the shell and systemd skip them.
+// bootMounts writes the given files, keyed by their path on a node, to dir, and returns the mounts for them. It does nothing unless the engine is Docker on this
+// machine's kernel, and not Docker Desktop. If Docker cannot see dir, it mounts empty directories instead. That is harmless, because the shell and systemd skip them.
 func bootMounts(ctx context.Context, engine containerengine.Engine, dir string, files map[string]string) (mounts []v1alpha4.Mount, err error) {
 	if engine != containerengine.Docker {
 		return nil, nil

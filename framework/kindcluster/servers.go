@@ -112,7 +112,7 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 	return s, nil
 }
 
-// poolSize returns how many API servers fit in half of the available memory. It reads the node's memory, because the node may run in a VM.
+// poolSize returns how many API servers fit in half of the available memory, within minServers and maxServers. It reads the node's memory, as the node may be in a VM.
 func (s *Servers) poolSize(ctx context.Context) int {
 	var kib int64
 	line, _ := s.runScript(ctx, "grep MemAvailable /proc/meminfo")

@@ -335,7 +335,7 @@ func (s *Spares) runScript(ctx context.Context, node, script string) (string, er
 	return n.run(ctx, script)
 }
 
-// Start starts kube-proxy with a check's configuration, and replaces any kube-proxy that is running on the node.
+// Start starts kube-proxy with a check's configuration, and replaces any that is running on the node. With p.Rewrite, it only rewrites the configuration file.
 func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfiguration) error {
 	if p.WithoutIPVS && s.hasIPVS {
 		return candidate.Unavailable("the kernel of the nodes has IPVS")

@@ -97,7 +97,7 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 }
 
 // Nodes and external hosts have the addresses 172.30.<subnet>.<number> and fd00:172:30::<subnet><number>, with the subnets below.
-// Pods have 10.244.<node>.<number> and fd00:10:244:<node>::<number>.
+// Pods have 10.244.<node>.<number> and fd00:10:244:<node>::<number>. In IPv4, a pod number above 255 carries over into the second byte.
 const (
 	nodeSubnet          = 1
 	secondaryNodeSubnet = 2

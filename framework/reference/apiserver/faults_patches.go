@@ -243,7 +243,7 @@ func changeApplyRequest(change func(*application)) func(*requestBook) {
 	}
 }
 
-// removeEarlierDuplicatePorts removes all but the last of the ports that have the same number and protocol.
+// removeEarlierDuplicatePorts removes each port that differs from the last port with the same number and protocol. Identical copies of that port stay.
 func removeEarlierDuplicatePorts(configuration map[string]any) {
 	spec, _ := configuration["spec"].(map[string]any)
 	ports, _ := spec["ports"].([]any)

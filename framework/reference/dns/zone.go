@@ -59,7 +59,7 @@ func (r *Rules) Zone(services []*corev1.Service, endpoints []*discoveryv1.Endpoi
 	return z
 }
 
-// Resolve answers a query. Queries for names outside the cluster domain fail.
+// Resolve answers a query. Queries for names outside the cluster domain fail, except for reverse names that have a PTR record.
 func (z *Zone) Resolve(q candidate.Question) candidate.Resolution {
 	var chain []candidate.Record
 	for name := normalizeName.In(z.book).Do(q.Name); ; {

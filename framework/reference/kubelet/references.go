@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// expandServiceVariableReferences expands each $(NAME) that refers to a Service variable, unless the pod defines NAME itself. All other
-// text is unchanged.
+// expandServiceVariableReferences expands each $(NAME) that refers to a Service variable, unless the pod defines NAME itself. It also
+// reduces the escape $$ to $. All other text is unchanged.
 //
 // References between the pod's own variables are not expanded. That would need their declaration order, which candidate.Pod does not record.
 func expandServiceVariableReferences(r *Rules, value string, own map[string]string, serviceVars envVars) string {

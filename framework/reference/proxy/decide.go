@@ -110,7 +110,7 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 // key returns an identifier of the Service port that stays the same across syncs. It is stored in Decision.Service.
 func (p *servicePort) key() string { return string(p.service.UID) + p.port.Name }
 
-// picksForeignRealServer randomly decides whether IPVS picks the backend ("real server") that another program added. It is as likely as any endpoint.
+// picksForeignRealServer reports whether IPVS picks the backend ("real server") that another program added. The chance is 1 in n+1, for n endpoints in both IP families.
 func (c *connection) picksForeignRealServer() bool {
 	return c.random.IntN(1+len(c.dest.port.v4)+len(c.dest.port.v6)) == 0
 }

@@ -170,7 +170,7 @@ func (o *Objects) destinationsOfOtherServices(c *connection, kind Kind) (others 
 	return others
 }
 
-// findDestinationIgnoringIP returns the first Service port with the target's number and protocol, whichever cluster IP the target has.
+// findDestinationIgnoringIP returns the first Service port with the target's number and protocol, whichever cluster IP the target has. It skips the Service "kubernetes".
 func (o *Objects) findDestinationIgnoringIP(t target) *destination {
 	if !o.allocatedClusterIPs[t.address] {
 		return nil

@@ -93,7 +93,7 @@ var (
 		return slices.ContainsFunc(candidate.NodePortCIDRs(allowed, n.Addresses...), func(p netip.Prefix) bool { return p.Contains(a) })
 	}, spec.ProxyNodePortAddresses, spec.ProxyNodePortLoopbackDeclared, spec.ProxyNftablesNodePortsPrimary, spec.ProxyLocalhostNodePorts)
 
-	// In nftables mode, a loopback address serves TCP node ports if nodePortAddresses includes it explicitly.
+	// In nftables mode, a loopback address serves TCP node ports if nodePortAddresses includes it explicitly, unless the feature gate below is set to false.
 	nftablesServesLoopback = rulebook.Rule(registry, "proxy-nftables-node-ports-on-loopback", func(n *Node, t target) bool {
 		enabled, set := n.config.FeatureGates["KubeProxyNFTablesLocalhostNodePorts"]
 		return n.isNFTablesMode() && (enabled || !set) && t.protocol == corev1.ProtocolTCP && n.explicitlyListsLoopback(t.address)
