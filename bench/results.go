@@ -34,7 +34,7 @@ type Measurement struct {
 	Date   time.Time `json:"date"`
 	// N is the number of runs.
 	N int `json:"n"`
-	// Wall and Processor are in seconds. Processor is the CPU time of the whole machine, so it includes containers.
+	// Wall and Processor are in seconds. Processor is the CPU time of the whole machine, so it includes containers. For a build, it covers only make and its children.
 	Wall      Spread `json:"wall"`
 	Processor Spread `json:"processor"`
 	// Busy is the machine's CPU utilization just before the first run, from 0 to 1. It shows whether other load affected the times.

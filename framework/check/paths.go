@@ -61,7 +61,7 @@ func Essential(cases ...Case) []Case {
 }
 
 // About marks cases that test requirement id instead of the check's main one. If one fails, only id is violated, and the check continues.
-// The cases are skipped if id does not apply. Their passing counts only if the check declares id as a side requirement, with the Aside option.
+// The cases are skipped if id does not apply. Their passing counts only if the check declares id, usually as a side requirement with the Aside option.
 func About(id spec.ID, cases ...Case) []Case {
 	cases = slices.Clone(cases)
 	for i := range cases {

@@ -16,7 +16,7 @@ import (
 // removeStrays deletes leftover IPAddress objects before a check that has the Service CIDR to itself. kube-apiserver's repair loop
 // sometimes creates an IPAddress for a deleted Service, which stays for minutes. spec.AllocFreedStaysFree covers that bug, but in a
 // small range the lost address would make this check fail an unrelated requirement. IPAddresses with the run label, left by a killed
-// check, are deleted for the same reason. Objects whose parent is outside the suite's namespaces are kept.
+// check, are deleted for the same reason. Other objects whose parent is outside the suite's namespaces are kept.
 func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 	addresses := cp.client.NetworkingV1().IPAddresses()
 	list, err := addresses.List(ctx, metav1.ListOptions{})

@@ -39,7 +39,7 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 	t.MaxIdleConnsPerHost = connectionsPerServer
 	t.IdleConnTimeout = 0 // keep idle connections open, because a new TLS handshake with a busy server is slow
 	t.TLSHandshakeTimeout = patiently(t.TLSHandshakeTimeout)
-	t.TLSClientConfig = &tls.Config{InsecureSkipVerify: a.Insecure, MinVersion: tls.VersionTLS12} //nolint:gosec // the kubeconfig of the user says so
+	t.TLSClientConfig = &tls.Config{InsecureSkipVerify: a.Insecure, MinVersion: tls.VersionTLS12} //nolint:gosec // Insecure is only for loopback servers that the suite started
 	if len(a.CA) > 0 {
 		t.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(a.CA) {

@@ -216,7 +216,7 @@ func (c *Cluster) verifyOutsideCluster(ctx context.Context, addresses []netip.Ad
 	return nil
 }
 
-// unusedNodePort returns a free node port from the static band, where ports are allocated only on request. Each shard gets a different port.
+// unusedNodePort returns a low free node port, normally in the static band, where ports are allocated only on request. Each shard gets a different port.
 func (c *Cluster) unusedNodePort(ctx context.Context) (int, error) {
 	services, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -132,7 +132,7 @@ func (c *Cluster) ensureNoServices(ctx context.Context, name string) error {
 	return err
 }
 
-// cleanFuncIfReusable returns its argument or, if the check failed or was disturbed, a failing function that prevents reuse of the namespace.
+// cleanFuncIfReusable returns its argument or, if the check was disturbed or is a failed traffic check, a failing function that prevents reuse of the namespace.
 func (cp *controlPlane) cleanFuncIfReusable(clean func(context.Context) error) func(context.Context) error {
 	if cp.spoiled.Load() {
 		return func(context.Context) error { return errors.New("its check was disturbed or failed") }

@@ -104,7 +104,7 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+dnsRestoreTimeout)
 		defer cancel()
 		_ = c.throughOutages(ctx, func() error {
-			if lease.spoiled.Load() && c.options.Alone { // the check failed or was disturbed, so it may not have cleaned up
+			if lease.spoiled.Load() && c.options.Alone { // the check was disturbed, so it may not have cleaned up
 				return leftoverCleaner{client: c.client}.remove(ctx)
 			}
 			return c.putBack(ctx)
