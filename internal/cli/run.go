@@ -69,7 +69,7 @@ Exit codes:
 	return cmd
 }
 
-// setResultsAsideOnError returns err. If err is not nil, it first moves older results aside, so that CI does not mistake them for new results.
+// setResultsAsideOnError returns err. On an error without --resume or --rerun, it first moves older results aside, so that CI does not mistake them for new results.
 func (f *runFlags) setResultsAsideOnError(err error) error {
 	buildsOnThem := f.resume || f.rerunReportPath != "" || slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "--resume") || strings.HasPrefix(a, "--rerun") })
 	if err != nil && !buildsOnThem {

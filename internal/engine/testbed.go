@@ -79,7 +79,7 @@ func (tb *testbed) prepareEnvironment(ctx context.Context, scenarios []scenario.
 	tb.env.FreeNodePort = func() int32 { return tb.pickFreeNodePort(ctx) }
 }
 
-// startBackends starts the backends that the scenarios use. They come from the shared pool unless they need a second port.
+// startBackends starts the backends that the scenarios use. They may come from the shared pool, unless they use the host network.
 func (tb *testbed) startBackends(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	wanted, pods := tb.env.BackendsOf(scenarios, tb.net.HostPort), make([]candidate.Pod, scenario.AllPods)

@@ -140,7 +140,7 @@ func RepeatWarnings(flags *pflag.FlagSet) (warnings []string) {
 	return warnings
 }
 
-// TrimLists removes the spaces around the values of list options.
+// TrimLists removes the spaces around the values of list options, except those of Repeated options.
 func (t Table) TrimLists() {
 	for _, o := range t {
 		if list, ok := o.Value.(*[]string); ok && o.Traits&Repeated == 0 {
@@ -151,7 +151,7 @@ func (t Table) TrimLists() {
 	}
 }
 
-// CheckTier returns an error if the user set an option that does not apply to tier. Setting such an option to its default value gives only a warning.
+// CheckTier returns an error if the user set an option that does not apply to tier. A default value, an Internal option or the IgnoredOn tier gives only a warning.
 func (t Table) CheckTier(flags *pflag.FlagSet, tier string) (warnings []string, err error) {
 	for _, o := range t {
 		if !flags.Changed(o.Name) || len(o.Tiers) == 0 || slices.Contains(o.Tiers, tier) {

@@ -28,7 +28,7 @@ type Numbers struct {
 const (
 	// FillTimeout is enough for 4094 creates at 5 per second.
 	FillTimeout = 15 * time.Minute
-	// SlowFillTimeout is enough for 65534 creates at 36 per second.
+	// SlowFillTimeout is enough for 65534 creates at 37 per second.
 	SlowFillTimeout = 30 * time.Minute
 )
 

@@ -69,7 +69,7 @@ func (r *runner) runSubsets(ctx context.Context, c plan.Case) {
 	}
 }
 
-// Shrinking one failure ends after maxShrinkVariants experiments or, on a real server, after maxShrinkTime.
+// Shrinking one failure ends after maxShrinkVariants experiments or, if the experiment makes several changes on a real server, after maxShrinkTime.
 const (
 	maxShrinkVariants = 200
 	maxShrinkTime     = 90 * time.Second

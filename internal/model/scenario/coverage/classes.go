@@ -88,7 +88,7 @@ func setListedPorts(d *draft, entries []int) {
 	}
 }
 
-// setListedEndpoints gives the Service an endpoint for each entry. Entry 3, which comes first in one state, is unready.
+// setListedEndpoints gives the Service an endpoint for each entry. Entry 3, which comes first in two states, is unready.
 func setListedEndpoints(d *draft, entries []int) {
 	const unready = 3
 	d.pods = entries

@@ -30,7 +30,7 @@ func otherServiceWithAddress(state *scenario.State, v *scenario.Service, p scena
 	return nil
 }
 
-// Contested reports whether two Services of a state request the same cluster IP, node port, or port of an external address.
+// Contested reports whether another Service requests a Service's cluster IP, node port, or port of its first external or load balancer IP. It checks only family 4.
 func Contested(state *scenario.State) bool {
 	for i := range state.Services {
 		v := &state.Services[i]
