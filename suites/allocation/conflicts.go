@@ -271,7 +271,7 @@ func nextAddedService(ctx context.Context, events *rewatch.Watch, created <-chan
 const churnStepCount = 48
 
 // expectUniqueIPsDuringChurn randomly creates Services, deletes them and changes them to ExternalName. A create may
-// request a free cluster IP, a used IP, or no IP. After every step it asserts that no address belongs to two Services.
+// request a free cluster IP, a used IP, or no IP. After every successful create it asserts that no address belongs to two Services.
 func expectUniqueIPsDuringChurn(ctx context.Context, cp *check.ControlPlane, namespaces []string) {
 	ginkgo.GinkgoHelper()
 	type key struct{ namespace, name string }

@@ -57,12 +57,12 @@ type resolveRequest struct {
 	Questions []candidate.Question `json:"questions"`
 }
 
-// errorResponse is the body of every response whose status is not 200.
+// errorResponse is the body of every response with an error status.
 type errorResponse struct {
 	Error string `json:"error"`
 }
 
-// commandHandlers maps each path of the control server to its handler. A handler's result is sent as JSON.
+// commandHandlers maps each POST path of the control server to its handler. A handler's result is sent as JSON.
 var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.Values, body []byte) (any, error){
 	PathReady: func(_ context.Context, a *agent, _ url.Values, body []byte) (any, error) {
 		var in setReadyRequest

@@ -85,7 +85,7 @@ type cachedReply struct {
 	err  error
 }
 
-// runOnce runs a command unless a command with the same ID has arrived before, and returns its encoded result. A command without an ID always runs.
+// runOnce runs a command unless its ID has arrived before, and returns its encoded result. A command without an ID runs unless it is marked as a repeat.
 func (r *replyCache) runOnce(ctx context.Context, idText string, again bool, run func() (any, error)) (any, error) {
 	sender, number, _ := strings.Cut(idText, ".")
 	serial, err := strconv.ParseUint(number, 10, 64)

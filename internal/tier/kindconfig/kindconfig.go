@@ -36,7 +36,7 @@ func Is(data []byte) bool {
 
 // Parse reads a configuration as kind does. A non-empty image overrides the image of every node, like kind's --image. In
 // the result, every node has a role and an image, and Networking has the IP family, subnets and proxy mode that the
-// cluster would get, even if a patch sets them. An error starts with name and lists every problem.
+// cluster would get, even if a patch sets them. An error starts with name and may list several problems.
 func Parse(name string, data []byte, image string) (*v1alpha4.Cluster, error) {
 	c, err := decodeCluster(name, data)
 	if err == nil {

@@ -28,7 +28,7 @@ const (
 type Patches struct {
 	// Registration is InitConfiguration for the first control plane node, and JoinConfiguration for all other nodes.
 	Registration string
-	// Ignored describes the patches that kind skips silently, because they name another version of kubeadm's API.
+	// Ignored describes what kind skips silently: patches that name another version of kubeadm's API, and extraArgs that are maps in a v1beta4 patch.
 	Ignored []string
 
 	appliedPatches []map[string]any // in the order of application

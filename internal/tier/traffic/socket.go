@@ -123,7 +123,7 @@ func replyControlMessage(control []byte) []byte {
 	return nil
 }
 
-// socket is a socket of the prober. Except for close, its methods must not be called concurrently.
+// socket is a socket of the prober. Except for close and sendBackgroundDatagrams, its methods must not be called concurrently.
 type socket struct {
 	file    *os.File
 	raw     syscall.RawConn

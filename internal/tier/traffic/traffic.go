@@ -17,14 +17,14 @@
 //     that was starved of CPU does not mistake that for a drop.
 //     A datagram that a filter on the sender's machine discards is Dropped, too.
 //   - Reset is the end of an established connection, even an orderly close, before the response was complete.
-//   - Broken is everything else: a feature that the prober's machine lacks, a source port that is taken, a canceled context, a response
-//     that never ends.
+//   - Altered is a payload that changed in transit, and TooBig is EMSGSIZE.
+//   - Broken is everything else: a feature that the prober's machine lacks, a source port that is taken, a canceled context, a response that never ends.
 //
 // Probe.Wire selects a packet-level test, such as a half-close, to run after an Answered attempt. Its failure sets Outcome.Mishap, not the result.
 //
 // Ask sends a query to a DNS server.
 //
-// An attempt is one UDP datagram, resent only if the probe sets Repeats, or a request on a stream, which the kernel retransmits.
+// An attempt is one UDP datagram, resent only after EMSGSIZE or if the probe sets Repeats, or a request on a stream, which the kernel retransmits.
 //
 // Sockets exist on Linux only; elsewhere Serve fails and every outcome is Broken.
 package traffic

@@ -50,8 +50,8 @@ func Unmarshal(name string, data []byte, into any) error {
 	return err
 }
 
-// Decode is like Unmarshal, but also returns the document's root node. It warns about each key that has no value, or that differs from another key
-// only in case.
+// Decode is like Unmarshal, but also returns the document's root node. It warns about each struct field, other than a list, that has no value, and
+// about each field that is given twice by keys that differ only in case.
 func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []string, err error) {
 	if root, err = Parse(name, data); err != nil || root == nil {
 		return nil, nil, err

@@ -133,7 +133,7 @@ func (a *kubeletSimulator) reconcile(ctx context.Context, key string) error {
 	return a.markRunning(ctx, p, object)
 }
 
-// bindToNode assigns a pod to a node, round-robin. The only scheduling constraint that it honors is the nodeSelector.
+// bindToNode assigns a pod to a node, round-robin. The only scheduling constraints that it honors are the nodeSelector and a node's spec.unschedulable.
 func (a *kubeletSimulator) bindToNode(ctx context.Context, object *corev1.Pod) error {
 	nodes, err := a.cluster.Api.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: labels.SelectorFromSet(object.Spec.NodeSelector).String()})
 	if err != nil {

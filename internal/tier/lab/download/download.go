@@ -23,7 +23,7 @@ import (
 
 // A Client downloads files. All methods are safe for concurrent use.
 type Client struct {
-	// Say receives one line for each retry, resume or restart, possibly concurrently. It may be nil.
+	// Say receives one line for each retry, resume or restart in Get, possibly concurrently. It may be nil.
 	Say func(line string)
 
 	httpClient        *http.Client
@@ -172,7 +172,7 @@ func (c *Client) Text(ctx context.Context, from *url.URL) (string, error) {
 	}
 }
 
-// retryDelayAfter returns the delay before the next attempt: exponential backoff, or the server's Retry-After if that is longer.
+// retryDelayAfter returns the delay before the next attempt: exponential backoff, or the server's Retry-After (at most maxRetryDelay) if that is longer.
 func (c *Client) retryDelayAfter(failed int, why error) time.Duration {
 	pause := c.initialRetryDelay << (failed - 1)
 	if status := (*StatusError)(nil); errors.As(why, &status) {

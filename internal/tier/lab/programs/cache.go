@@ -28,7 +28,7 @@ type manifest struct {
 	Kubernetes string `json:"kubernetes"`
 	Etcd       string `json:"etcd"`
 	CoreDNS    string `json:"coredns,omitempty"`
-	// ServiceController is the digest of the source of the program, of which the rest is that of the release.
+	// ServiceController is the digest of the service controller's main package. The rest of its source comes from the Kubernetes release.
 	ServiceController string                  `json:"serviceController,omitempty"`
 	Go                string                  `json:"go"`
 	Platform          string                  `json:"platform"` // "linux/amd64"

@@ -18,7 +18,7 @@ const (
 	buildModule = "conformance.invalid/build"
 )
 
-// Component is a program of a Kubernetes release that the lab can build.
+// Component is a program that the lab can build.
 type Component string
 
 // The components.
@@ -29,7 +29,7 @@ const (
 	KubeProxy         Component = "kube-proxy"
 )
 
-// ControlPlaneComponents are those that a lab without a data plane runs.
+// ControlPlaneComponents are the programs that store and serve the Kubernetes API.
 var ControlPlaneComponents = []Component{Etcd, APIServer}
 
 // pkg is the package to build, as seen from the temporary module.

@@ -83,7 +83,7 @@ func CachedOrBuilt(ctx context.Context, o BuildOptions) (*Binaries, error) {
 	return b, nil
 }
 
-// InFolder returns the binaries in the user's directory dir. It verifies that they run and that they have wantVersion, if that is set.
+// InFolder returns the binaries in the user's directory dir. It verifies that the API server and etcd run, and that the API server has wantVersion, if that is set.
 func InFolder(ctx context.Context, dir, wantVersion string, components []Component, servers ServerOptions) (Version, *Binaries, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
