@@ -60,7 +60,7 @@ func AtOnce(changes ...Change) Change {
 	}
 }
 
-// Service updates the named Service, creating it if needed. A new Service has the ports "tcp" and "udp", no selector and no endpoints.
+// Service updates the named Service, creating it if needed. A new Service has the ports "tcp" and, if UDP is supported, "udp". It has no selector and no endpoints.
 func Service(name string, settings ...Setting) Change {
 	return func(b *Builder) {
 		s, id := b.State(), b.serviceID(name)

@@ -158,7 +158,7 @@ func resultOf(b oracle.Behavior) Result {
 	return r
 }
 
-// String formats the result as the Go expression that builds it, such as "AnyOf(A0, B1)", or as the HTTP status of a health check.
+// String formats the result like the Go expression that builds it, such as "AnyOf(A0, B1)", or as a health check's HTTP status. It omits ChecksPort and Declaration.
 func (r Result) String() string {
 	if r.Status != 0 {
 		return fmt.Sprint("HTTP ", r.Status)

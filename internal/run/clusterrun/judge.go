@@ -41,7 +41,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	}
 	var preparing sync.WaitGroup
 	outside, remove, unfence := "", func() {}, func() {}
-	if r.onKind { // block egress on every kind cluster: even one without test traffic runs a DNS server
+	if r.onKind { // if the run sends traffic, block egress on every kind cluster: even one without test traffic runs a DNS server
 		preparing.Go(func() { unfence = r.blockStrayEgress(ctx, i, c) })
 	}
 	if r.Outside != "" {

@@ -72,7 +72,7 @@ func (r *response) flatten(path string, value any) {
 // keyFieldByList maps each list whose order or length the server may choose to the field that identifies its entries.
 var keyFieldByList = map[string]string{"resources": ".name", "items": ".metadata.name", "managedFields": ".manager", "conditions": ".type"}
 
-// flattenList adds a list's entries to leafCache, selected by their keyFieldByList field or by index. A list of strings becomes one joined value.
+// flattenList adds a list's entries to leafCache, selected by their keyFieldByList field or by index. A list of strings, except clusterIPs, becomes one joined value.
 func (r *response) flattenList(path string, list []any) {
 	key := keyFieldByList[lastKeyOf(path)]
 	var words []string

@@ -147,7 +147,7 @@ func (p *plan) allowAnyPod() {
 	}
 }
 
-// dropUnusedPods drops the steps of pods that no Service can select, that send no probe, and whose address no step uses.
+// dropUnusedPods drops the steps of pods that no Service can select, that send no probe, and whose address no step uses. It keeps host-network pods.
 func (p *plan) dropUnusedPods() {
 	used := map[string]bool{}
 	for _, s := range p.steps {

@@ -67,7 +67,7 @@ func (c *Change) Parts() []*Change {
 // Composed reports whether the change has several parts.
 func (c *Change) Composed() bool { return c.parts != nil }
 
-// Includes reports whether the given change equals c or is one of the parts of c.
+// Includes reports whether the given change is one of the parts of c. A change that is not composed is its own only part.
 func (c *Change) Includes(part *Change) bool { return slices.Contains(c.Parts(), part) }
 
 // Simpler returns the cases that differ from c in one way that makes a failure easier to read: without one of its changes, as a

@@ -41,7 +41,7 @@ var Options = []*Change{
 		editSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerSourceRanges = []string{"198.51.100.0/24", "192.0.2.0/24"} })),
 }
 
-// optionChanges each change or remove one field that is unrelated to allocation. They apply to a Service on which Options has set those fields.
+// optionChanges each change or remove one or two fields that are unrelated to allocation. They apply to a Service on which Options has set its fields.
 var optionChanges = []*Change{
 	optionChange("spec.internalTrafficPolicy", spec.APIInternalTrafficPolicyValues, not(isExternalName), setInternalPolicy(new(corev1.ServiceInternalTrafficPolicyCluster))),
 	optionChange("spec.internalTrafficPolicy", spec.APIInternalTrafficPolicyDefault, not(isExternalName), setInternalPolicy(nil)),

@@ -81,7 +81,7 @@ func (c Case) withObstacle(o Obstacle, verbs ...Verb) Case {
 	return c
 }
 
-// Cases returns the cases for the valid changes of k. Each change is sent as a dry run with every verb, as a real write with one verb (or all, if
+// Cases returns the cases for the valid changes of k. Each entry of Changes is sent as a dry run with every verb, as a real write with one verb (or all, if
 // persistAll is set), and with obstacles, such as a stale resourceVersion, that keep it from being stored.
 func Cases(k *Kind, persistAll bool) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
@@ -136,7 +136,7 @@ func InvalidCases(k *Kind) (cases []Case) {
 	return cases
 }
 
-// FirstSlice returns the cases that a run sends first: one real write of each valid change, and each invalid change once as a create and once as an update,
+// FirstSlice returns the cases that a run sends first: one real write of each entry of Changes, and each invalid change once as a create and once as an update,
 // where those apply. The cases rotate through the kinds of Service.
 var FirstSlice = sync.OnceValue(func() (slice []Case) {
 	var groups [][]Case

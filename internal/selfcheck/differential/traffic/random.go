@@ -214,7 +214,7 @@ func changeState(r *rand.Rand, s *scenario.State, nextSliceID *int) {
 			i := r.IntN(len(s.Services))
 			old := s.Services[i]
 			s.Services[i] = randomService(r, old.ID)
-			s.Services[i].Families, s.Services[i].Ports = old.Families, old.Ports // keep these: IP families are immutable, and EndpointSlices refer to the port names
+			s.Services[i].Families, s.Services[i].Ports = old.Families, old.Ports // keep these: the primary IP family is immutable, and EndpointSlices use the port names
 		case 1:
 			v := &s.Services[r.IntN(len(s.Services))]
 			v.InternalLocal = !v.InternalLocal
