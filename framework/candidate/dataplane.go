@@ -358,7 +358,7 @@ const (
 // NeighbourPorts are the TCP ports that the third-party firewall rules of AddNeighbours refuse: the first via a set, the second in a commented rule.
 var NeighbourPorts = [2]int{7101, 7102}
 
-// TwinAddress returns the address in the otherwise unused 198.19.0.0/16 that has the same last two bytes as a.
+// TwinAddress returns the address in 198.19.0.0/16 that has the same last two bytes as a.
 func TwinAddress(a netip.Addr) netip.Addr {
 	b := a.As4()
 	return netip.AddrFrom4([4]byte{198, 19, b[2], b[3]})
