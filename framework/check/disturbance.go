@@ -78,7 +78,7 @@ func (cp *ControlPlane) noteDisturbance() {
 		r.unknown = *cp.others.stuckDeletionMessage.Load()
 	}
 	if (r.disturbed != "" || r.unknown != "") && !r.confirmed {
-		r.findings = append(r.findings, cp.findDuplicateAllocations()...)
+		r.findings = append(r.findings, cp.duplicateFindings()...)
 	}
 }
 

@@ -1,9 +1,9 @@
 package check
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -11,61 +11,134 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// findDuplicateAllocations looks for a repeated cluster IP or node port among the last Services that an inconclusive check created.
-// A duplicate is a violation even if the check ended before comparing the Services, and even if the check passes when retried.
-func (cp *ControlPlane) findDuplicateAllocations() (findings []Finding) {
-	holders := map[string]string{}
-	for _, svc := range cp.journal.lastCreatedServices() {
-		held := map[string]spec.ID{}
-		for _, ip := range svc.Spec.ClusterIPs {
-			if ip != corev1.ClusterIPNone {
-				held["cluster IP "+ip] = spec.AllocUnique
-			}
+// duplicateTracker finds cluster IPs and node ports that the API server has allocated twice to the Services of one check.
+// A duplicate does not fail a check that passes, but it takes the blame if the check is inconclusive, or if traffic to that value fails.
+type duplicateTracker struct {
+	holders    map[writes.Value]valueHolder
+	duplicates []duplicate
+}
+
+// valueHolder is the Service that a value was allocated to, and the version of the Service that showed this.
+type valueHolder struct {
+	*trackedService
+	resourceVersion string
+}
+
+type duplicate struct {
+	value         writes.Value
+	first, second string
+}
+
+// isUnchanged reports whether the Service is known to exist in the same version, with no write under way.
+func (h valueHolder) isUnchanged() bool {
+	return h.trackedService != nil && h.stored != nil && h.stored.ResourceVersion == h.resourceVersion && h.begunWriteCount == h.endedWriteCount
+}
+
+// noteAllocations records the values that a Service holds after a successful write.
+func (m *invariants) noteAllocations(t *trackedService) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	svc := t.stored
+	if svc == nil {
+		return
+	}
+	for _, v := range writes.Held(svc) {
+		other := m.holders[v]
+		switch {
+		case other.trackedService != t && other.isUnchanged() && m.services[nameOf(other.stored)] == other.trackedService:
+			m.duplicates = append(m.duplicates, duplicate{v, other.stored.Name, svc.Name})
+		case v.Port != 0 && v.Port == svc.Spec.HealthCheckNodePort && slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == v.Port }):
+			m.duplicates = append(m.duplicates, duplicate{v, "a port of " + svc.Name, "its health check"})
 		}
-		for _, p := range svc.Spec.Ports {
-			if p.NodePort != 0 {
-				held[fmt.Sprint("node port ", p.NodePort)] = spec.AllocNodePortConcurrentDynamic
-			}
-		}
-		for what, id := range held {
-			other, taken := holders[what]
-			holders[what] = svc.Name
-			if !taken || slices.ContainsFunc(findings, func(f Finding) bool { return f.Requirement == id }) {
-				continue
-			}
-			c := verdict.Case{
-				Step: "created Services, and deleted none", Subject: what, Expected: verdict.Observation{Text: "allocated to one Service"},
-				Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", other, svc.Name)}, Facts: bug.Facts{Observed: bug.Duplicate},
-			}
-			findings = append(findings, Finding{Requirement: id, Message: gomegatext.Describe(what, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true})
-		}
+		m.holders[v] = valueHolder{t, svc.ResourceVersion}
+	}
+}
+
+// noteUntrackedRequest forgets all holders before a request that may delete Services without naming them, such as the deletion of a namespace.
+func (m *invariants) noteUntrackedRequest(q *http.Request) {
+	if q.Method == http.MethodDelete && !strings.Contains(q.URL.Path, "/endpointslices") {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		clear(m.holders)
+	}
+}
+
+func (m *invariants) seenDuplicates() []duplicate {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.duplicates
+}
+
+func (d duplicate) finding() Finding {
+	id := spec.AllocNodePortConcurrentDynamic
+	if d.value.IP.IsValid() {
+		id = spec.AllocUnique
+	}
+	c := verdict.Case{
+		Step: "the Services are written", Subject: d.value.String(), Expected: verdict.Observation{Text: "allocated once"},
+		Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", d.first, d.second)}, Facts: bug.Facts{Observed: bug.Duplicate},
+	}
+	return Finding{Requirement: id, Message: gomegatext.Describe(c.Subject, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true}
+}
+
+// isDestinationOf reports whether the traffic of a case went to the duplicate value.
+func (d duplicate) isDestinationOf(c *verdict.Case) bool {
+	to, _ := netip.ParseAddrPort(c.Destination.Address) // a case without traffic gives the zero value, which matches nothing
+	if kind := c.Destination.Kind; kind == verdict.ToNodePort || kind == verdict.ToHealthCheck {
+		return d.value == writes.Value{Port: int32(to.Port())}
+	}
+	return d.value == writes.Value{IP: to.Addr()}
+}
+
+// duplicateFindings returns a finding for the first duplicate cluster IP and for the first duplicate node port.
+func (cp *ControlPlane) duplicateFindings() (findings []Finding) {
+	for _, d := range cp.invariants.seenDuplicates() {
+		findings = append(findings, d.finding())
 	}
 	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.leaseUsage(false).Namespaces}) != "" {
 		return nil // another client may have deleted the first Service, which would free its address
 	}
-	return findings
+	return firstFindingPerRequirement(findings)
 }
 
-// lastCreatedServices returns the Services that were created since the check last changed or deleted anything.
-func (j *journal) lastCreatedServices() (services []*corev1.Service) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	next := j.serial
-	for _, e := range slices.Backward(j.entries) {
-		if j.trimmed && e.serial != next || e.writes() && e.method != http.MethodPost {
-			break
-		}
-		next = e.serial - 1
-		path, _, _ := strings.Cut(e.target, "?")
-		if svc := (&corev1.Service{}); e.writes() && e.code == http.StatusCreated && strings.HasSuffix(path, "/services") && json.Unmarshal(protobufToJSON(e.response), svc) == nil {
-			services = append(services, svc)
+// duplicateBehind returns the finding to report in place of the cases that failed requirement id, if they all sent traffic to duplicate values.
+// A failure that the expectations list stays as it is.
+func (cp *ControlPlane) duplicateBehind(id spec.ID, cases []verdict.Case) (f Finding, found bool) {
+	duplicates := cp.invariants.seenDuplicates()
+	for i := range cases {
+		if c := &cases[i]; !c.Met {
+			k := slices.IndexFunc(duplicates, func(d duplicate) bool { return d.isDestinationOf(c) })
+			if k < 0 || KnownInAnyForm(id) || KnownBug(id, c.Facts) {
+				return f, false
+			}
+			f, found = duplicates[k].finding(), true
+			f.Context = &verdict.Context{Notes: []string{fmt.Sprintf("traffic to it went wrong too, which is not counted against %s", id)}}
 		}
 	}
-	slices.Reverse(services)
-	return services
+	return f, found && setup.unclaimed(f.Requirement) == ""
+}
+
+// blameDuplicates reports the duplicate allocation in place of each traffic failure that it explains, and returns how the check then ended.
+func (r *running) blameDuplicates(end Outcome) Outcome {
+	if r.cp == nil {
+		return end
+	}
+	for i := range r.findings {
+		if f, ok := r.cp.duplicateBehind(r.findings[i].Requirement, r.findings[i].Observations); ok {
+			r.findings[i], r.stoppedEarly = f, true
+		}
+	}
+	if ids := r.requirementsUnderTest(); end.State == verdict.Violated && len(ids) > 0 {
+		if f, ok := r.cp.duplicateBehind(ids[0], r.cases); ok {
+			r.findings, r.stoppedEarly = append(r.findings, f), true
+			return Outcome{State: verdict.Held}
+		}
+	}
+	return end
 }

@@ -36,6 +36,7 @@ func dropRepeatedEvidence() {
 func (m *invariants) resetTracking() {
 	m.mu.Lock()
 	clear(m.services)
+	clear(m.holders)
 	m.mu.Unlock()
 	m.bands.mu.Lock()
 	defer m.bands.mu.Unlock()

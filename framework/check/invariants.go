@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -33,6 +34,7 @@ type invariants struct {
 	mu         sync.Mutex
 	services   map[types.NamespacedName]*trackedService
 	violations []Violation
+	duplicateTracker
 }
 
 type trackedService struct {
@@ -46,6 +48,7 @@ type trackedService struct {
 
 func newInvariants(cp *ControlPlane, what *candidate.Description) *invariants {
 	m := &invariants{cp: cp, services: map[types.NamespacedName]*trackedService{}}
+	m.holders = map[writes.Value]valueHolder{}
 	for _, cidr := range cp.lease.ServiceCIDRs() {
 		m.cluster.Families = append(m.cluster.Families, writes.FamilyOf(cidr.Addr().String()))
 	}
@@ -67,12 +70,16 @@ var serviceRequestPathPattern = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/s
 
 // observe is called before a request is sent. The caller passes the response to the returned function, or code 0 for no response.
 func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) func(code int, body []byte) {
+	if m == nil {
+		return func(int, []byte) {}
+	}
 	write, query := q.Method != http.MethodGet, q.URL.Query()
 	target := serviceRequestPathPattern.FindStringSubmatch(q.URL.Path)
-	if m != nil && write && strings.Contains(q.URL.Path, "/networking.k8s.io/") {
+	if write && strings.Contains(q.URL.Path, "/networking.k8s.io/") {
 		m.bands.rangesChanged.Store(true)
 	}
-	if m == nil || target == nil || q.Method != http.MethodPost && target[2] == "" || !write && len(query) > 0 || q.Context().Value(cleaningUp{}) != nil {
+	if target == nil || q.Method != http.MethodPost && target[2] == "" || !write && len(query) > 0 || q.Context().Value(cleaningUp{}) != nil {
+		m.noteUntrackedRequest(q)
 		return func(int, []byte) {}
 	}
 	x := &serviceRequest{invariants: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]}, isStatusSubresource: target[3] != ""}
@@ -84,7 +91,7 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 	x.method = q.Method
 	x.contentType, _, _ = mime.ParseMediaType(q.Header.Get("Content-Type"))
 	if x.contentType == runtime.ContentTypeProtobuf {
-		x.contentType, x.body = runtime.ContentTypeJSON, protobufToJSON(x.body)
+		x.contentType, x.body = runtime.ContentTypeJSON, apiclient.ProtobufToJSON(x.body)
 	}
 	x.avoidRepairRace(q, next)
 	x.beforeSend()
@@ -159,7 +166,7 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 	default:
 		t.stored, t.lastSeen, t.requirementIfChanged = now, now, spec.APISpecPreserved
 		if x.method == http.MethodPost && now != nil {
-			x.services[types.NamespacedName{Namespace: now.Namespace, Name: now.Name}] = t
+			x.services[nameOf(now)] = t
 		}
 	}
 	old = x.serviceBeforeRequest.stored
@@ -175,6 +182,9 @@ func (x *serviceRequest) afterResponse(ctx context.Context, code int, body []byt
 		now = decodeService(body)
 	}
 	old := x.track(code, now)
+	if now != nil && x.mayAllocate() && !x.query.Has("dryRun") {
+		x.noteAllocations(x.service)
+	}
 	switch {
 	case now == nil, old == nil && (code != http.StatusCreated || x.isStatusSubresource):
 	case x.method == http.MethodGet || x.isStatusSubresource:
@@ -199,9 +209,13 @@ func (x *serviceRequest) afterResponse(ctx context.Context, code int, body []byt
 	}
 }
 
+func nameOf(svc *corev1.Service) types.NamespacedName {
+	return types.NamespacedName{Namespace: svc.Namespace, Name: svc.Name}
+}
+
 func decodeService(body []byte) *corev1.Service {
 	if !bytes.HasPrefix(body, []byte("{")) {
-		body = protobufToJSON(body)
+		body = apiclient.ProtobufToJSON(body)
 	}
 	if svc := new(corev1.Service); json.Unmarshal(body, svc) == nil && svc.Kind == "Service" {
 		return svc

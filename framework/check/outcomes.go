@@ -69,7 +69,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 
 // record builds r.result from Ginkgo's report and from the passes and failures that the finished check recorded.
 func (r *running) record(report *ginkgo.SpecReport) {
-	end := r.finalOutcome(report)
+	end := r.blameDuplicates(r.finalOutcome(report))
 	outcomes := r.failedOutcomes(end)
 	r.result.Passed = bug.PassesOf(r.passedCases...)
 	if len(outcomes) > 0 {

@@ -2,7 +2,6 @@ package check
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -13,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -78,30 +76,16 @@ func (e *entry) decode() {
 	if !strings.HasPrefix(e.accept, runtime.ContentTypeProtobuf+",") && e.accept != "application/json, */*" {
 		return
 	}
-	e.accept, e.response = "", protobufToJSON(e.response)
+	e.accept, e.response = "", apiclient.ProtobufToJSON(e.response)
 	if e.header != nil {
 		e.header = http.Header{"Warning": e.header.Values("Warning")}
 	}
 	if e.contentType == runtime.ContentTypeProtobuf {
-		e.contentType, e.body = runtime.ContentTypeJSON, protobufToJSON(e.body)
+		e.contentType, e.body = runtime.ContentTypeJSON, apiclient.ProtobufToJSON(e.body)
 	}
 	if e.method == http.MethodDelete && bytes.Count(e.body, []byte(":")) <= 2 { // drop DeleteOptions that hold only kind and apiVersion
 		e.contentType, e.body = "", nil
 	}
-}
-
-// protobufToJSON converts a protobuf-encoded API object to JSON, and returns any other data unchanged.
-func protobufToJSON(data []byte) []byte {
-	object, kind, err := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme()).Decode(data, nil, nil)
-	if err != nil {
-		return data
-	}
-	object.GetObjectKind().SetGroupVersionKind(*kind)
-	converted, err := json.Marshal(object)
-	if err != nil {
-		return data
-	}
-	return converted
 }
 
 // nameSuffixPattern matches the numeric suffix in the names of objects that a loop creates.

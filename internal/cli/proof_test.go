@@ -108,3 +108,28 @@ func TestACheckThatLeavesOutACaseAfterAFailureGivesAResult(t *testing.T) {
 	t.Parallel()
 	expectExit(t, t.TempDir(), 1, "run --fault swapped-ports-stale --lacking three-nodes,routed-client --focus proxy-loadbalancer-address-shared,proxy-equal-ports-separate --parallel 1 --seed 1")
 }
+
+func TestTrafficToANodePortThatWasAllocatedTwiceFailsTheAllocation(t *testing.T) {
+	t.Parallel()
+	for faults, policiesFail := range map[string]bool{"node-port-given-twice": false, "node-port-given-twice,external-local-falls-back": true} {
+		r, _ := runOnReference(t, "--seed", "1", "--fault", faults, "--focus", "proxy-every-way-4,proxy-every-way-6,proxy-backend-change-transparent-4")
+		if got := r.ByID()[spec.AllocNodePortConcurrentDynamic].Verdict; got != check.NonConformant {
+			t.Errorf("%s: the allocation is %s", faults, got)
+		}
+		for _, b := range r.Behaviors() {
+			if b.Name == spec.BehaviorOf(spec.ProxyHealthCheckLocalEndpoints) && (len(b.Failed) > 0) != policiesFail {
+				t.Errorf("%s: %s %s", faults, b.Name, b.String())
+			}
+		}
+	}
+}
+
+func TestAServerWithoutProtobufFailsOnlyThatRequirement(t *testing.T) {
+	t.Parallel()
+	r, _ := runOnReference(t, "--fault", "protobuf-refused", "--focus", "api-content-protobuf,proxy-internal-local-drops-1,alloc-unique-1")
+	for id, q := range r.ByID() {
+		if (q.Verdict == check.NonConformant) != (id == spec.APIContentProtobuf) || q.Verdict == check.Unknown {
+			t.Errorf("%s is %s", id, q.Verdict)
+		}
+	}
+}

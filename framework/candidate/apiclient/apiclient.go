@@ -135,7 +135,7 @@ func NewFor(config *rest.Config, client *http.Client) (Interface, error) {
 		if group.version.Group == "" {
 			groupConfig.APIPath = "/api"
 		}
-		restClient, err := rest.RESTClientForConfigAndClient(groupConfig, client)
+		restClient, err := rest.RESTClientForConfigAndClient(groupConfig, withJSONFallback(client))
 		if err != nil {
 			return nil, err
 		}

@@ -209,8 +209,8 @@ var portFaults = []portFaultEdit{
 	portFault(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), allocateInAscendingOrder),
 	portFault(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
 		spec.AllocNodePortExhaustedRefused), allocateDuplicateWhenFull),
-	portFault(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
-		spec.AllocNodePortConcurrentDynamic), repeatEveryEighthAllocation),
+	portFault(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port or health check node port repeats the previous one, and is not reserved.",
+		spec.AllocNodePortConcurrentDynamic, spec.APIHealthCheckNodePortAssigned), repeatEveryEighthAllocation),
 	portFault(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the lower band cannot be requested.",
 		spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset })
