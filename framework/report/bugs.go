@@ -78,13 +78,31 @@ func toBugFailures(failures []failure) (all []bug.Failure) {
 	for _, f := range failures {
 		if len(f.cases) > 0 && f.State == verdict.Violated {
 			held := slices.DeleteFunc(f.Facts(true), func(c bug.Facts) bool { return c == bug.Facts{} })
-			partly := slices.ContainsFunc(f.Observations, func(c verdict.Case) bool {
-				return c.Facts.Observed == bug.NoAnswer && slices.ContainsFunc(c.Observed.Results, func(t verdict.Tally) bool { return t.Backend != "" })
-			})
-			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.checkIndex, Incidental: f.Incidental, PartlyAnswered: partly})
+			failure := bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.checkIndex, Incidental: f.Incidental, Chance: map[string]bug.Chance{}}
+			for i := range f.Observations {
+				if c := &f.Observations[i]; !c.Met {
+					failure.Chance[c.Facts.Observed] = max(failure.Chance[c.Facts.Observed], chanceOf(c))
+				}
+			}
+			all = append(all, failure)
 		}
 	}
 	return all
+}
+
+// chanceOf returns what a failed case shows about the role of chance in its wrong result.
+func chanceOf(c *verdict.Case) bug.Chance {
+	differs := slices.ContainsFunc(c.Observed.Results, func(t verdict.Tally) bool {
+		first := c.Observed.Results[0]
+		return map[string]bool{bug.NoAnswer: t.Backend != "", bug.WrongPort: t.Port != first.Port, bug.WrongSource: t.Source != first.Source}[c.Facts.Observed]
+	})
+	switch {
+	case c.Unstable:
+		return bug.AtTimes
+	case differs:
+		return bug.ForSomeProbes
+	}
+	return bug.Always
 }
 
 func (r *Report) unexpectedBugs() []bug.Bug {

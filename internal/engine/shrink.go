@@ -124,7 +124,7 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 			break
 		}
 		if passes == passesToRuleOutSettings {
-			f.reduction, f.passingVariants = naming.PassesAlone, nil
+			f.reduction, f.passingVariants, f.reportedCase.Unstable = naming.PassesAlone, nil, true
 			f.addNote("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 			return f
 		}

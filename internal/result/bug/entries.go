@@ -68,7 +68,13 @@ func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 
 // patternsFor returns patterns that match the failed cases in left. root is a merged group of failures, and part is the subgroup that these cases are in.
 func (e *Evidence) patternsFor(root, part *group, left []attributedCase) []Pattern {
-	certain, doubtful := e.passedCasesRulingOut(left[0].Observed, slices.ContainsFunc(root.mergedGroups, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
+	chance := Always
+	for _, other := range root.mergedGroups {
+		if other.Observed == part.Observed {
+			chance = max(chance, other.chance)
+		}
+	}
+	certain, doubtful := e.passedCasesRulingOut(left[0].Observed, chance)
 	if len(certain)+len(doubtful) == 0 || !part.isTraffic() {
 		return part.patternsByTrigger(left)
 	}

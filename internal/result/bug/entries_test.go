@@ -71,12 +71,18 @@ func TestBugsWithoutACommonTriggerStayApartInAnOlderReport(t *testing.T) {
 	}
 }
 
-func TestAPinnedClientIsEvidenceUnlessOnlySomeEndpointsFail(t *testing.T) {
+func TestAPassNarrowsAnEntryUnlessItMayBeLuck(t *testing.T) {
 	f := Facts{From: "pod", To: "externalIP", Observed: NoAnswer}
-	e := NewEvidence(nil, []Pass{{From: f.From, To: f.To, When: "sessionAffinity=ClientIP", RulesOut: NoAnswer, Sampled: true}}, nil)
-	for partly, want := range map[bool]Settings{false: "sessionAffinity=None", true: ""} {
-		if got := Entries([]Failure{{Requirement: localDropsID, Failed: []Facts{f}, PartlyAnswered: partly}}, e); got[0].When != want {
-			t.Errorf("partly answered %t: %+v", partly, got)
+	for _, c := range []struct {
+		chance      Chance
+		smallSample bool
+		want        Settings
+	}{
+		{Always, true, "sessionAffinity=None"}, {ForSomeProbes, true, ""}, {ForSomeProbes, false, "sessionAffinity=None"}, {AtTimes, false, ""},
+	} {
+		e := NewEvidence(nil, []Pass{{From: f.From, To: f.To, When: "sessionAffinity=ClientIP", RulesOut: NoAnswer, Sampled: c.smallSample}}, nil)
+		if got := Entries([]Failure{{Requirement: localDropsID, Failed: []Facts{f}, Chance: map[string]Chance{NoAnswer: c.chance}}}, e); got[0].When != c.want {
+			t.Errorf("%+v: %+v", c, got)
 		}
 	}
 }

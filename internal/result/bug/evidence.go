@@ -41,12 +41,12 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 var endpointChoiceResults = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
 
 // passedCasesRulingOut returns the kinds of case that could have shown the given wrong result, but passed. Those that may have passed by chance are
-// returned separately, as doubtful. The parameter someEndpoints is set if the bug is known to affect only some endpoints.
-func (e *Evidence) passedCasesRulingOut(result string, someEndpoints bool) (certain, doubtful []caseBitSet) {
+// returned separately, as doubtful.
+func (e *Evidence) passedCasesRulingOut(result string, chance Chance) (certain, doubtful []caseBitSet) {
 	for _, p := range e.passedKinds {
 		switch {
 		case p.alsoFailed || !p.rulesOut.Has(result):
-		case p.unconfirmed, p.fewEndpointChoices && (someEndpoints || slices.Contains(endpointChoiceResults, result)):
+		case p.unconfirmed, chance == AtTimes, p.fewEndpointChoices && (chance == ForSomeProbes || slices.Contains(endpointChoiceResults, result)):
 			doubtful = append(doubtful, p.kind)
 		default:
 			certain = append(certain, p.kind)
@@ -59,7 +59,7 @@ func (e *Evidence) passedCasesRulingOut(result string, someEndpoints bool) (cert
 func (e *Evidence) Passing(p Pattern) int {
 	kinds, excluded := map[caseBitSet]bool{}, p.excludedBits()
 	for _, result := range p.Observed.List() {
-		certain, _ := e.passedCasesRulingOut(result, false)
+		certain, _ := e.passedCasesRulingOut(result, Always)
 		for _, kind := range excluded.filter(certain) {
 			kinds[kind] = true
 		}

@@ -17,9 +17,19 @@ type Failure struct {
 	Check int
 	// Incidental is set if the check was testing another requirement.
 	Incidental bool
-	// PartlyAnswered is set if, in some case, only some of the probes went unanswered.
-	PartlyAnswered bool
+	// Chance says how reliably each kind of wrong result showed.
+	Chance map[string]Chance
 }
+
+// Chance is how much a wrong result depends on chance. The more it does, the less a case that passed says about the bug.
+type Chance int
+
+// The degrees of Chance, in ascending order.
+const (
+	Always        Chance = iota
+	ForSomeProbes        // only some probes of a case had the wrong result, so a small sample can miss it
+	AtTimes              // a case both failed and passed, so any sample can miss it
+)
 
 // group holds the cases that violated one requirement with the same wrong result.
 type group struct {
@@ -30,7 +40,7 @@ type group struct {
 	directCaseCount int
 	// requirementPassed is set if the requirement passed in some check, or if no check tests it directly.
 	requirementPassed bool
-	partlyAnswered    bool
+	chance            Chance
 	// attributedCases holds the same cases as failedCases, but keeps the fine-grained settings that Settings.WithoutDetails removes.
 	attributedCases []attributedCase
 	// mergedGroups holds the merged groups, starting with a copy of this group from before the merge.
@@ -98,7 +108,7 @@ func groupCases(failures []Failure) (groups []*group) {
 				i, groups = len(groups), append(groups, &group{Bug: Bug{Requirement: id}})
 			}
 			g := groups[i]
-			g.partlyAnswered = g.partlyAnswered || f.PartlyAnswered && c.Observed == NoAnswer
+			g.chance = max(g.chance, f.Chance[c.Observed])
 			g.attributedCases = append(g.attributedCases, attributedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
 			c.When = c.When.WithoutDetails()
 			g.failedCases = append(g.failedCases, c)

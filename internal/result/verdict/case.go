@@ -11,7 +11,7 @@ type Case struct {
 	Met bool `json:"met,omitempty"`
 	// Step is what the check had just done, or was waiting for.
 	Step string `json:"step,omitempty"`
-	// Waited is how many seconds the assertion waited for the case to hold. Unstable is set if it held only intermittently.
+	// Waited is how many seconds the assertion waited for the case to hold. Unstable is set if it held at times, or when it was repeated.
 	Waited   float64 `json:"waited,omitempty"`
 	Unstable bool    `json:"unstable,omitempty"`
 	// Subject is what the assertion looked at, such as "spec.clusterIP".
