@@ -56,17 +56,14 @@ kube-apiserver/*/kine-*)
   claim "allocation, apischema"
   IMPLEMENTATION=$work/implementation.yaml hack/candidates/kine/run.sh "${mode#kine-}" --kubernetes-version "$version" "$@" || code=$?
   ;;
-cilium/*/kind)
-  CILIUM_VERSION=${version#v} CONFORMANCE=bin/conformance hack/candidates/cilium/kind/run.sh "$@" || code=$?
+cilium/*/kind | calico/*/kind)
+  # The cluster has the name of the implementation. hack/candidates/*/README.md says how to set it up.
+  cp "hack/candidates/$implementation/kind/implementation.yaml" "$work"
+  certify --tier kind --reuse "$implementation" --disposable --proxy-daemonset "${implementation/calico/calico-node}" "$@" || code=$?
   ;;
 cilium/*/ebpf*)
   forwarding=${mode#ebpf} # empty, or a dash and its name
   CILIUM_VERSION=$version hack/candidates/cilium/run.sh ${forwarding:+"${forwarding#-}"} "$@" || code=$?
-  ;;
-calico/*/kind)
-  CALICO_VERSION=$version bin/conformance certify --out "$BUNDLE" --tier kind --kind-cluster hack/candidates/kind-config.yaml \
-    --kind-setup 'hack/candidates/calico/kind/setup.sh {name}' --proxy-daemonset calico-node \
-    --implementation hack/candidates/calico/kind/implementation.yaml "$@" || code=$?
   ;;
 calico/*/ebpf)
   CALICO_VERSION=$version hack/candidates/calico/run.sh "$@" || code=$?
