@@ -10,6 +10,6 @@ func (f *runFlags) kindOptions() options.Table {
 		{Name: "workers", Value: &f.kind.workers, Help: "number of worker nodes in each cluster that carries traffic"},
 		{Name: "kind-parallel", Value: &f.kind.maxClusters, Help: "maximum number of concurrent clusters; fewer if memory is short, and if unset, more on a large machine"},
 		{Name: "kind-setup", Value: &f.kind.setUpCommand, Traits: options.Shell, Help: "shell command that installs the implementation in each new cluster; placeholders: {name}, {kubeconfig}"},
-		{Name: "reuse", Value: &f.kind.reusedCluster, Traits: options.NoCertify, Help: "test the existing kind cluster with this name as a cluster in use, and keep it"},
+		{Name: "reuse", Value: &f.kind.reusedCluster, Help: "test the existing kind cluster with this name as a cluster in use, and keep it"},
 	}.For(options.NoForward, tierKind)
 }
