@@ -83,16 +83,17 @@ func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, e
 
 // fenceScript returns a script that makes a node reject packets to the given Service CIDRs and to testNetworks. Its nftables chains run after
 // those of any proxy, so they do not match packets that the proxy has translated, rejected or dropped. They also spare packets that are routed to
-// another interface than the node's uplink, because an eBPF proxy may translate them there, as Calico does with UDP from the host.
+// another interface than the node's uplink, because an eBPF proxy may translate them there, and UDP that the host sends to a dead end (see deadEndScript).
 func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimitSysctls)
 	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", icmpLimitSysctls)
 	s.WriteString(addReachabilityIPsScript())
+	unassigned := slices.Concat(ranges, testNetworks)
+	s.WriteString(deadEndScript(unassigned))
 	s.WriteString(`uplinks=$({ ip -4 route show default; ip -6 route show default || true; } | sed -n 's/.* dev \([^ ]*\).*/, "\1"/p' | tr -d '\n')` + "\n")
 	const spareOtherInterfaces = "\t\toifname != { lo, eth0$uplinks } return\n"
 	s.WriteString("nft delete table inet conformance 2>/dev/null || true\nnft -f - <<END\ntable inet conformance {\n\tchain fence {\n")
-	unassigned := slices.Concat(ranges, testNetworks)
 	addRules := func(ranges []netip.Prefix, verdict string) {
 		for _, p := range ranges {
 			fmt.Fprintf(&s, "\t\t%s daddr %s %s\n", nftFamily(p), p, verdict)
@@ -102,10 +103,10 @@ func fenceScript(ranges []netip.Prefix) string {
 	addRules(externalClientNetworks, "return")
 	addRules(unassigned, adminProhibitedVerdict)
 	s.WriteString("\t}\n")
-	for _, hook := range []string{"forward", "output"} {
-		fmt.Fprintf(&s, "\tchain %s {\n\t\ttype filter hook %s priority 50; policy accept;\n\t\tjump fence\n\t}\n", hook, hook)
-	}
-	s.WriteString("\tchain left {\n\t\ttype filter hook postrouting priority 300; policy accept;\n")
+	const spareDeadEnd = "\t\tmeta l4proto udp rt ip nexthop " + deadEndIPv4 + " return\n\t\tmeta l4proto udp rt ip6 nexthop " + deadEndIPv6 + " return\n"
+	s.WriteString("\tchain forward {\n\t\ttype filter hook forward priority 50; policy accept;\n\t\tjump fence\n\t}\n")
+	s.WriteString("\tchain output {\n\t\ttype filter hook output priority 50; policy accept;\n" + spareDeadEnd + "\t\tjump fence\n\t}\n")
+	s.WriteString("\tchain left {\n\t\ttype filter hook postrouting priority 300; policy accept;\n" + spareDeadEnd)
 	s.WriteString(spareOtherInterfaces)
 	addRules(externalClientNetworks, "return")
 	addRules(unassigned, "oifname != \"lo\" counter")
@@ -130,7 +131,7 @@ func undoFenceScript(printed string) (script string) {
 			script += "ip addr del " + item + " dev lo 2>/dev/null || true\n"
 		}
 	}
-	return script
+	return script + removeDeadEndScript
 }
 
 func nftFamily(p netip.Prefix) string {

@@ -42,6 +42,20 @@ ip() { case $1 in -4) echo default via 172.18.0.1 dev breth0 ;; -6) echo default
 	}
 }
 
+func TestOnlyANodeWithEBPFObjectsGetsTheDeadEnd(t *testing.T) {
+	for pinned, routes := range map[string]int{"": 0, "/sys/fs/bpf/tc/globals/nat": len(testNetworks)} {
+		node := "sysctl() { :; }\nnft() { :; }\nfind() { echo " + pinned + "; }\nip() { echo \"$*\"; }\n"
+		commands, err := exec.CommandContext(t.Context(), "sh", "-ec", node+fenceScript(nil)).CombinedOutput()
+		if err != nil || strings.Count(string(commands), "route add ") != routes {
+			t.Errorf("with %q pinned, want %d routes, got %v:\n%s", pinned, routes, err, commands)
+		}
+	}
+	_, forward, _ := strings.Cut(fenceScript(nil), "chain forward {")
+	if forward, _, _ = strings.Cut(forward, "}"); strings.Contains(forward, deadEndIPv4) {
+		t.Errorf("forwarded packets are spared too:%s", forward)
+	}
+}
+
 func TestCountersAreSummed(t *testing.T) {
 	if n := sumPacketCounters("ip daddr 10.96.0.0/24 counter packets 3 bytes 180\n\t\tip6 daddr 2001:db8::/32 counter packets 40 bytes 1\n"); n != 43 {
 		t.Errorf("counted %d, want 43", n)
