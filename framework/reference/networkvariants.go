@@ -38,6 +38,9 @@ var (
 	masqueradingTunnelVariant = variant.Register(variant.Variant{
 		Name: "masquerading-tunnel", Description: "Traffic from a host or an external client to a pod on another node gets the address of the tunnel.", Like: "Cilium with VXLAN",
 	})
+	noTransitToNodesVariant = variant.Register(variant.Variant{
+		Name: "no-transit-to-nodes", Description: "An external client cannot reach one of its gateway nodes through another.", Like: "Calico's eBPF data plane",
+	})
 	noTransitToPodsVariant = variant.Register(variant.Variant{
 		Name: "no-transit-to-pods", Description: "An external client reaches a pod IP only through the node of that pod.", Like: "Calico's eBPF data plane with VXLAN",
 	})

@@ -244,6 +244,9 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 	if decision.Answer == proxy.Pass {
 		// The client's node did not proxy the packet, so it travels to the node that has the destination address, whose proxy may forward it.
 		if owner := w.nodeWithAddress(p.To.Addr()); owner != nil && owner != node {
+			if !from.inCluster && !owner.Own && w.variants.Has(noTransitToNodesVariant) {
+				return candidate.Outcome{Result: candidate.Dropped}, false
+			}
 			node, packet.Host = owner, false
 			decision = node.Decide(d.now, &packet, w.random, d.countOpenConnections)
 		}

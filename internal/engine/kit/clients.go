@@ -97,12 +97,15 @@ func ToClusterIP(svc *corev1.Service, want check.Want, clients ...candidate.Clie
 }
 
 // ToNodePorts returns cases from each client to a node port of svc (built by Exposed) on each of the first three nodes, alternating TCP and UDP.
+// An external client connects directly to each node, because nothing promises that one node forwards traffic to another's address.
 func ToNodePorts(net *check.Network, svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for k, c := range clients {
 		for i := range 3 {
-			protocol := InTurn(i + k)
-			cases = append(cases, check.Case{From: c, To: OnNodePort(net, i, svc, (i+k)%2), Protocol: protocol, Want: want})
+			if c.Gateway != "" {
+				c.Gateway = net.Node(i)
+			}
+			cases = append(cases, check.Case{From: c, To: OnNodePort(net, i, svc, (i+k)%2), Protocol: InTurn(i + k), Want: want})
 		}
 	}
 	return cases

@@ -99,10 +99,20 @@ type Unused struct {
 }
 
 // To returns traffic from each client to each destination. By default it goes to the first Service, on all its ports and in all its IP families.
+// An external client connects directly to the node of each node port, because nothing promises that one node forwards traffic to another's address.
 func (clients Clients) To(destinations ...Destination) (t Traffic) {
 	for i, c := range clients {
 		for _, a := range slices.Concat(destinations...) {
-			t = append(t, path{Client: c, address: a, clientIndex: i})
+			if a.to != scenario.ToNodePort || len(a.at) == 0 || c.From != scenario.FromOutside && c.From != scenario.FromOutsideOther {
+				t = append(t, path{Client: c, address: a, clientIndex: i})
+				continue
+			}
+			for k, node := range a.at {
+				direct := path{Client: Client{c.From, node}, address: NodePort[0], clientIndex: i + k}
+				if !slices.ContainsFunc(t, func(p path) bool { return p.Client == direct.Client && p.to == scenario.ToNodePort }) {
+					t = append(t, direct)
+				}
+			}
 		}
 	}
 	return t
