@@ -194,18 +194,21 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 		return failed
 	}
 	udpBroken := len(unmet) > len(failed) && !unmet[len(failed)].Want.Met(seen[len(failed)])
-	for k, i := range failed {
-		p := n.pathOf(&cases[i])
-		id := p.requirement()
-		if udpBroken && p.protocol == corev1.ProtocolUDP {
-			id = spec.ProxyUDPForwarded
+	blamed := func(i int) spec.ID {
+		if p := n.pathOf(&cases[i]); !udpBroken || p.protocol != corev1.ProtocolUDP {
+			return p.requirement()
 		}
+		return spec.ProxyUDPForwarded
+	}
+	for k, i := range failed {
+		id := blamed(i)
 		works := slices.ContainsFunc(seen[k], isAnsweredByPod) && (len(pods) == 1 || allOutcomesMatch(seen[k], isAnsweredByPod))
 		if works || slices.Contains(current.requirementsUnderTest(), id) || !n.CanTest(id) {
 			continue
 		}
 		n.notePathWorks(&cases[i], false)
-		table, lines, recorded := n.describeCases(what, bound/4, relapses, unmet, seen)
+		own := withoutOtherFailures(unmet, seen, func(other int) bool { return other == len(failed) || blamed(failed[other]) == id })
+		table, lines, recorded := n.describeCases(what, bound/4, relapses, elementsAt(unmet, own), elementsAt(seen, own))
 		if len(pods) > 1 { // report the original case, because a user's known deviation may be written to match it
 			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
 		}

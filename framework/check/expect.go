@@ -197,17 +197,24 @@ func (n *Network) handleFailedCases(ctx context.Context, what string, within tim
 	}
 	n.Diagnose(ctx, destinations...)
 	unexplained := n.diagnosePaths(ctx, what, within, cases, outcomes, failed)
-	table, seen, recorded := n.describeCases(what, within, relapses, cases, outcomes)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
+		table, seen, recorded := n.describeCases(what, within, relapses, cases, outcomes)
 		uses := n.featureSetsOfFailedCases(cases, outcomes)
 		note(func(*ledger) { current.unmetUses, current.seen = uses, seen })
 		noteCases(recorded...)
 		ginkgo.Fail(table)
 	}
 	for _, i := range unexplained {
+		own := withoutOtherFailures(cases, outcomes, func(k int) bool { return cases[k].Decides == cases[i].Decides })
+		table, seen, recorded := n.describeCases(what, within, relapses, elementsAt(cases, own), elementsAt(outcomes, own))
 		recordFailureAndContinue(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: seen, Observations: recorded, Context: n.trafficContext(recorded)})
 	}
 	return failed
+}
+
+// withoutOtherFailures returns the indexes of the cases to show under one requirement: those that passed, and the failed ones that isOwn accepts.
+func withoutOtherFailures(cases []Case, outcomes [][]candidate.Outcome, isOwn func(index int) bool) []int {
+	return slices.DeleteFunc(indexesUpTo(len(cases)), func(i int) bool { return !cases[i].Want.Met(outcomes[i]) && !isOwn(i) })
 }
 
 // Diagnose records the nodes' state for the destinations of failed cases as evidence. It covers at most two destinations.

@@ -133,3 +133,21 @@ func TestAServerWithoutProtobufFailsOnlyThatRequirement(t *testing.T) {
 		}
 	}
 }
+
+func TestEachRequirementShowsOnlyItsOwnFailedCases(t *testing.T) {
+	t.Parallel()
+	r, _ := runOnReference(t, "--fault", "external-ip-first-port,node-port-tcp-only", "--focus", "proxy-every-way-1")
+	to := map[spec.ID]string{spec.ProxyNodePortReachable: "nodePort", spec.ProxyExternalIPReachable: "externalIP"}
+	for _, o := range r.Checks[0].Outcomes {
+		for _, f := range o.Facts(false) {
+			if want, ok := to[o.Requirement]; ok && f.To != want {
+				t.Errorf("%s shows a case to %s", o.Requirement, f.To)
+			}
+		}
+	}
+	for id := range to {
+		if got := r.ByID()[id].Verdict; got != check.NonConformant {
+			t.Errorf("%s is %s", id, got)
+		}
+	}
+}
