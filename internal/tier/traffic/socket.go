@@ -442,6 +442,9 @@ func classifyError(err error) candidate.Result {
 		return candidate.Reset
 	case !errors.As(err, &netErr):
 		return candidate.Broken
+	// A blackhole route gives EINVAL (fib_props in Linux's net/ipv4/fib_semantics.c). Calico has one for the pod IPs that a node no longer uses.
+	case netErr.errno == unix.EINVAL && errors.As(err, new(connectError)):
+		return candidate.Unreachable
 	}
 	switch netErr.errno {
 	case unix.ECONNREFUSED:
