@@ -49,7 +49,7 @@ func (p *baseProvider) create(start func(dir, logs string) (runningCluster, stri
 	_ = os.Remove(logs) // succeeds only if no logs were written
 	if err != nil {
 		// Keep the directory if it records a cluster that still exists, so that the next run can try to delete the cluster.
-		if names, listErr := kindcluster.Commands(folder.Path); listErr == nil && len(names) == 0 {
+		if names, listErr := kindcluster.Remaining(folder.Path); listErr == nil && len(names) == 0 {
 			folder.Remove()
 		}
 		return "", err
