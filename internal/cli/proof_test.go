@@ -136,7 +136,7 @@ func TestAServerWithoutProtobufFailsOnlyThatRequirement(t *testing.T) {
 
 func TestEachRequirementShowsOnlyItsOwnFailedCases(t *testing.T) {
 	t.Parallel()
-	r, _ := runOnReference(t, "--fault", "external-ip-first-port,node-port-tcp-only", "--focus", "proxy-every-way-1")
+	r, _ := runOnReference(t, "--fault", "external-ips-not-served,node-port-not-served", "--focus", "proxy-every-way-1")
 	to := map[spec.ID]string{spec.ProxyNodePortReachable: "nodePort", spec.ProxyExternalIPReachable: "externalIP"}
 	for _, o := range r.Checks[0].Outcomes {
 		for _, f := range o.Facts(false) {
