@@ -184,9 +184,11 @@ func create(ctx context.Context, p Provider, name, config, logDir string, instal
 	return nil, errors.Join(err, deleteErr)
 }
 
-// Existing returns a kind cluster that already exists. Its kubeconfig is written to dir.
+// Existing returns a kind cluster that already exists. Its kubeconfig is written to dir. If dir is from NewFolder and this process is killed,
+// the next run removes the fence and the external client.
 func Existing(name, dir string) (*Cluster, error) {
 	k := NewKind(name, kubeconfigPath(dir, name))
+	k.undoDir = dir
 	if err := k.exportKubeconfig(); err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ type Fence struct {
 	nodes              []nodes.Node
 	installOutput      []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
 	removeFilterScript string   // a script that removes the egress filter, or "" if the fence installed no filter
+	forgetUndo         func()
 }
 
 // testNetworks are the documentation and benchmark networks (RFC 5737, RFC 2544, RFC 3849) from which Services get external addresses.
@@ -59,7 +60,10 @@ func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, e
 		script += (&egressFilter{services: ranges, pods: pods}).script()
 		f.removeFilterScript = removeEgressScript
 	}
-	if f.installOutput, err = runOnNodes(ctx, all, func(int) string { return script }); err != nil {
+	var recording error
+	f.installOutput, err = runOnNodes(ctx, all, func(int) string { return script })
+	f.forgetUndo, recording = k.recordUndo("fence", "", all, f.removeScript)
+	if err = errors.Join(err, recording); err != nil {
 		_, removing := f.Remove(context.WithoutCancel(ctx))
 		return nil, errors.Join(fmt.Errorf("install the egress filter on cluster %s: %w", c.Name, err), removing)
 	}
@@ -157,12 +161,18 @@ func sumPacketCounters(listing string) (packets int) {
 func (f *Fence) Remove(ctx context.Context) (left int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
-	output, err := runOnNodes(ctx, f.nodes, func(i int) string { // use a single script, because an exec into a node takes a second on a loaded machine
-		return f.removeFilterScript + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
-			undoFenceScript(f.installOutput[i])
-	})
+	output, err := runOnNodes(ctx, f.nodes, f.removeScript)
+	if err == nil && f.forgetUndo != nil {
+		f.forgetUndo()
+	}
 	for _, listing := range output {
 		left += sumPacketCounters(listing)
 	}
 	return left, err
+}
+
+// removeScript prints the counters of node i and removes its fence. It is a single script, because an exec into a node takes a second on a loaded machine.
+func (f *Fence) removeScript(i int) string {
+	return f.removeFilterScript + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
+		undoFenceScript(f.installOutput[i])
 }

@@ -27,7 +27,8 @@ type Kind struct {
 	stageLog     *stageLogger
 	kindProvider *kind.Provider
 	engine       containerengine.Engine
-	engineErr    error // the reason why no container engine was found
+	engineErr    error  // the reason why no container engine was found
+	undoDir      string // where an existing cluster keeps its undoRecords
 
 	creationCanceled atomic.Bool
 	hasEgressFilter  atomic.Bool // the nodes got an egress filter when they were created

@@ -23,9 +23,9 @@ func init() { scratch.OnSweep(scratchCategory, deleteLeftoverClusters) }
 // NewFolder creates a directory for cluster files. If this process is killed, the next run deletes the clusters that have files in it.
 func NewFolder() (*scratch.Folder, error) { return scratch.New(scratchCategory) }
 
-// deleteLeftoverClusters deletes the clusters that have files in dir, a directory from NewFolder.
+// deleteLeftoverClusters deletes the clusters that have files in dir, a directory from NewFolder. Of a reused cluster, it only undoes the run's changes.
 func deleteLeftoverClusters(dir string) error {
-	return errors.Join(runPendingTeardowns(dir), deleteKindClusters(dir))
+	return errors.Join(runPendingTeardowns(dir), deleteKindClusters(dir), undoPendingChanges(dir, undoOnKind))
 }
 
 // Commands returns the names of the clusters in dir, a directory from NewFolder, whose teardown command has not succeeded yet.

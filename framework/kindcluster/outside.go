@@ -35,6 +35,8 @@ type Outside struct {
 	name    string
 	nodes   []gatewayNode
 	nodeMTU int
+
+	forgetUndo func()
 }
 
 // gatewayNode is a node through which external clients reach the cluster.
@@ -70,6 +72,9 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 			err = errors.Join(err, o.Remove(context.WithoutCancel(ctx)))
 		}
 	}()
+	if o.forgetUndo, err = k.recordUndo("outside", o.name, all, o.removeRoutesScript); err != nil {
+		return nil, err
+	}
 	if err := o.start(ctx, k.name, program); err != nil {
 		return nil, err
 	}
@@ -306,6 +311,20 @@ func (o *Outside) waitForAgent(ctx context.Context) error {
 func (o *Outside) Remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, externalClientTimeout)
 	defer cancel()
+	var routes sync.WaitGroup
+	routes.Go(func() {
+		_, _ = runOnNodes(ctx, o.clusterNodes(), o.removeRoutesScript) // the nodes may already be deleted
+	})
+	_, err := o.engine.Run(ctx, "rm", "--force", "--volumes", o.name)
+	routes.Wait()
+	if err == nil && o.forgetUndo != nil {
+		o.forgetUndo()
+	}
+	return err
+}
+
+// removeRoutesScript returns the script that undoes addReturnRoutes. It is the same for every node.
+func (o *Outside) removeRoutesScript(int) string {
 	var script strings.Builder
 	for _, gateway := range o.nodes {
 		for _, a := range gateway.addresses {
@@ -313,11 +332,5 @@ func (o *Outside) Remove(ctx context.Context) error {
 			fmt.Fprintf(&script, "ip %s route delete %s || true\nip %s route delete %s || true\n", ipFamilyFlag(a), clients, ipFamilyFlag(a), lowMTUClientAddress(clients))
 		}
 	}
-	var routes sync.WaitGroup
-	routes.Go(func() {
-		_, _ = runOnNodes(ctx, o.clusterNodes(), func(int) string { return script.String() }) // the nodes may already be deleted
-	})
-	_, err := o.engine.Run(ctx, "rm", "--force", "--volumes", o.name)
-	routes.Wait()
-	return err
+	return script.String()
 }

@@ -22,7 +22,7 @@ func newCleanup() *cobra.Command {
 		Long: `Remove what killed runs left behind. The next run also does this on this machine.
 
 On this machine, it removes your orphaned temporary directories, lab processes and kind clusters, and runs the teardown
-command for clusters of --cluster-command.
+command for clusters of --cluster-command. From a cluster of --reuse, it removes the packet filter and the external client.
 
 With --kubeconfig or --context, or in a pod, it also deletes the namespaces, IPAddresses and ServiceCIDRs labeled
 service-conformance/run, waits until they are gone, and restores the DNS Service if a run with --disposable removed it.
