@@ -199,6 +199,9 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 	r := n.waitUntil(ctx, w, func() bool { return ask(1) })
 	n.verifyDNSWorks(ctx, lookups, got)
 	if !r.Met {
+		if r.Limit == w.Limit { // after an early stop, the other answers may still converge
+			n.addWrongAnswersOfAllReplicas(ctx, lookups, got, w.ConfirmationSize(1))
+		}
 		within += r.Limit - w.Limit
 		n.journalFailedQueries(lookups, got)
 		noteCases(n.lookupsToReportCases(what, within, r.Relapses, lookups, got)...)
@@ -216,6 +219,21 @@ const (
 	// maxConcurrentQueries keeps repeated queries from overflowing a server's socket buffer.
 	maxConcurrentQueries = 32
 )
+
+// addWrongAnswersOfAllReplicas repeats each lookup that has a right answer in got, and replaces that answer if it gets a wrong one.
+// Otherwise the cases of a failure would depend on which replica answered the last queries, and a baseline would list only some of them.
+func (n *Network) addWrongAnswersOfAllReplicas(ctx context.Context, lookups []Lookup, got []candidate.Resolution, times int) {
+	ginkgo.GinkgoHelper()
+	for i, l := range lookups {
+		for left := times; left > 0 && l.Want.Met(l.Question, got[i]); left -= maxConcurrentQueries {
+			for _, answer := range n.resolve(ctx, slices.Repeat([]Lookup{l}, min(left, maxConcurrentQueries))) {
+				if !queryFailed(answer) && !l.Want.Met(l.Question, answer) {
+					got[i] = answer
+				}
+			}
+		}
+	}
+}
 
 func (n *Network) resolve(ctx context.Context, lookups []Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()

@@ -2,7 +2,9 @@ package check
 
 import (
 	"context"
+	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -148,6 +150,14 @@ var _ = ginkgo.Describe("records", func() {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
 	}})
+	var manyLookups []Lookup
+	for i := range 12 {
+		manyLookups = append(manyLookups, Ask(candidate.A, "app"+strconv.Itoa(i)+".ns.svc", appLookup.Want))
+	}
+	replica := rand.New(rand.NewPCG(1, 2))
+	declareCheck("that one of three replicas gets wrong are all listed", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
+		return answerWithAddresses(q.Name, []string{"10.96.0.7", "10.96.0.7", "10.96.0.8"}[replica.IntN(3)])
+	}, manyLookups...), wantResult{verdict: NonConformant, message: slices.Repeat([]string{"10.96.0.8"}, len(manyLookups))})
 	// stale returns a resolver that answers with an outdated address until the given time. The callback maps the elapsed time to that answer's TTL.
 	stale := func(until time.Duration, ttl func(spent time.Duration) int) func(candidate.Question) candidate.Resolution {
 		return func(q candidate.Question) candidate.Resolution {

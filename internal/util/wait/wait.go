@@ -62,7 +62,7 @@ func (w *Wait) Until(clock Clock, takeSample func(decisive bool) bool) (r Result
 		r.Limit = w.Limit
 		if takeSample(began >= deadline) {
 			r.Took = clock.Elapsed()
-			r.Met = w.Confirm == nil || w.Confirm(w.confirmationSize(r.Relapses+1))
+			r.Met = w.Confirm == nil || w.Confirm(w.ConfirmationSize(r.Relapses+1))
 			if r.Met {
 				return r
 			}
@@ -91,9 +91,9 @@ func (w *Wait) Until(clock Clock, takeSample func(decisive bool) bool) (r Result
 	}
 }
 
-// confirmationSize returns the number of samples for the k-th call of Confirm. The chance that all of them miss one replica that gives the wrong result is at
+// ConfirmationSize returns the number of samples for the k-th call of Confirm. The chance that all of them miss one replica that gives the wrong result is at
 // most ErrorRate/(k(k+1)). Summed over all k, these chances are at most ErrorRate, however long the wait lasts.
-func (w *Wait) confirmationSize(k int) int {
+func (w *Wait) ConfirmationSize(k int) int {
 	if w.Replicas < 2 {
 		return 1
 	}

@@ -63,7 +63,7 @@ func TestAReplicaThatStaysWrongNeverPasses(t *testing.T) {
 func TestTheRateOfFalsePassesIsAsCalculated(t *testing.T) {
 	calculated := func(replicas float64, confirmations int) (rate float64) {
 		for k := range confirmations {
-			rate += math.Pow(1-1/replicas, float64((&Wait{Replicas: 3}).confirmationSize(k+1)))
+			rate += math.Pow(1-1/replicas, float64((&Wait{Replicas: 3}).ConfirmationSize(k+1)))
 		}
 		return rate
 	}
