@@ -98,10 +98,14 @@ func (d *bugDiff) addFixedBugs() {
 func (d *bugDiff) withdrawUntestedFixes() {
 	failures, remaining := d.old.failures(), d.now.failures()
 	bugs, was := d.old.bugsOf(failures), d.old.ByID()
+	stillShows := func(f failure) bool {
+		k := slices.IndexFunc(bugs, f.showsBug)
+		return k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.mayShowBug(bugs[k]) })
+	}
 	for i := range d.changes {
 		c := &d.changes[i]
 		unfixedCause := func(f failure) bool {
-			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && d.now.whyNotProvenFixed(f, d.old) != ""
+			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && (d.now.whyNotProvenFixed(f, d.old) != "" || stillShows(f))
 		}
 		if c.Kind == Fix && !hasFailureOf(failures, c.Requirement) && slices.ContainsFunc(failures, unfixedCause) { // not a fix: the requirement was only blocked before
 			c.Kind = New
@@ -114,7 +118,7 @@ func (d *bugDiff) withdrawUntestedFixes() {
 		}
 		if why := d.now.whyNotProvenFixed(f, d.old); why != "" {
 			c.Kind, c.Why = Gone, "no fix is shown: "+why
-		} else if k := slices.IndexFunc(bugs, f.showsBug); k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.mayShowBug(bugs[k]) }) {
+		} else if stillShows(f) {
 			c.Kind, c.Why = Relisted, ""
 		}
 	}

@@ -218,3 +218,17 @@ func TestABugThatAJobDoesNotDiagnoseIsNotFixed(t *testing.T) {
 		}
 	}
 }
+
+func TestABlockedRequirementIsNotFixedWhileItsCauseShowsElsewhere(t *testing.T) {
+	stopped := generatedCheckResult(localDropsID, remoteAnswerOverUDP)
+	stopped = stopped.WithOutcomes(append(stopped.Outcomes, check.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
+	first, job := Build(runStartedAt(1), []check.Result{stopped}), runStartedAt(2)
+	job.Expectations = parseUserExpectations(t, remoteAnswerYAML+"  also: proxy-every-way\n")
+	passed := []check.Result{generatedCheckResult(localDropsID), resultWithFailedCases(spec.ProxyHairpin, "b")}
+	for fixed, results := range map[bool][]check.Result{true: passed, false: append(passed, generatedCheckResult(spec.ProxyEveryWay, remoteAnswerOverUDP))} {
+		changes := Changes(first, Build(job, results))
+		if slices.ContainsFunc(changes, func(c Change) bool { return c.Requirement == spec.ProxyHairpin && c.Kind == Fix }) != fixed {
+			t.Errorf("want fixed to be %t: %+v", fixed, changes)
+		}
+	}
+}
