@@ -50,10 +50,20 @@ func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.
 	}
 }
 
+// stillResponds asks the pod's agent up to livenessAttempts times. One lost or slow request must not delete a pod from which other checks are sending.
 func (p *pod) stillResponds(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, agentResponseTimeout)
-	defer cancel()
-	return p.agent.Ready(ctx, true) == nil
+	for range livenessAttempts {
+		attempt, cancel := context.WithTimeout(ctx, agentResponseTimeout)
+		err := p.agent.Ready(attempt, true)
+		cancel()
+		if err == nil {
+			return true
+		}
+	}
+	return false
 }
 
-const agentResponseTimeout = 10 * time.Second
+const (
+	agentResponseTimeout = 10 * time.Second
+	livenessAttempts     = 3 // the default failureThreshold of a liveness probe
+)

@@ -160,6 +160,36 @@ func TestConcurrentChecksShareClientsThatStillAnswer(t *testing.T) {
 	}
 }
 
+func TestOneFailedRequestDoesNotDeleteASharedClient(t *testing.T) {
+	t.Parallel()
+	var failNext atomic.Bool
+	var started atomic.Int32
+	c, err := cluster.Open(t.Context(), startFakeCluster(t, fakeClusterOptions{
+		cidrs:      "10.96.0.0/16",
+		onPodStart: func(*corev1.Pod) { started.Add(1) },
+		intercept: func(w http.ResponseWriter, r *http.Request) bool {
+			// An error from the agent stands in for a timeout: the client repeats the request after neither.
+			return strings.Contains(r.URL.Path, "client-1:") && failNext.Swap(false) && respondJSON(w, http.StatusBadRequest, map[string]string{"error": "busy"})
+		},
+	}).clusterOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(t.Context())
+	for i := range 2 {
+		lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer lease.Release()
+		started.Store(0)
+		failNext.Store(i == 1)
+		if _, err := lease.LendPod(t.Context(), fakeClusterNodes[0], nil); err != nil || int(started.Load()) != 1-i || failNext.Load() {
+			t.Errorf("check %d started %d pods: %v", i, started.Load(), err)
+		}
+	}
+}
+
 func TestADNSCheckReusesANamespaceOnlyIfNothingCachesNames(t *testing.T) {
 	t.Parallel()
 	o := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}).clusterOptions()
