@@ -145,7 +145,7 @@ var (
 		initialOptions: []check.ServiceOption{check.With(func(s *corev1.Service) { s.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicySingleStack) })},
 		specFields: func(before *corev1.Service, w *requestedIPOrPort) string {
 			return fmt.Sprintf(`"type":"NodePort","ipFamilyPolicy":"RequireDualStack","clusterIPs":[%q,%q],"ipFamilies":[%q,%q],"ports":%s,`,
-				before.Spec.ClusterIP, w.ip, before.Spec.IPFamilies[0], w.family, w.portsJSON)
+				before.Spec.ClusterIP, w.ip, familyOf(before.Spec.ClusterIP), w.family, w.portsJSON)
 		},
 	}
 	updateToNodePort = allocatingUpdate{
