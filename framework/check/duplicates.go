@@ -37,7 +37,13 @@ type duplicate struct {
 
 // isUnchanged reports whether the Service is known to exist in the same version, with no write under way.
 func (h valueHolder) isUnchanged() bool {
-	return h.trackedService != nil && h.stored != nil && h.stored.ResourceVersion == h.resourceVersion && h.begunWriteCount == h.endedWriteCount
+	return h.trackedService != nil && exists(h.stored) && h.stored.ResourceVersion == h.resourceVersion && h.begunWriteCount == h.endedWriteCount
+}
+
+// exists reports whether a response shows a Service that is still stored. Removing the last finalizer deletes a terminating
+// Service, although the response still has its cluster IPs and node ports.
+func exists(svc *corev1.Service) bool {
+	return svc != nil && (svc.DeletionTimestamp == nil || len(svc.Finalizers) > 0)
 }
 
 // noteAllocations records the values that a Service holds after a successful write.
@@ -45,7 +51,7 @@ func (m *invariants) noteAllocations(t *trackedService) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	svc := t.stored
-	if svc == nil {
+	if !exists(svc) {
 		return
 	}
 	for _, v := range writes.Held(svc) {

@@ -157,6 +157,8 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 	switch {
 	case code == http.StatusInternalServerError: // this may be a storage timeout, so the write may have been stored
 		t.stored = nil
+	case code == http.StatusNotFound:
+		t.stored = nil
 	case x.query.Has("dryRun"):
 		t.requirementIfChanged = spec.APIDryRunUpdate
 	case code >= http.StatusBadRequest:
