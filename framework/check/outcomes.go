@@ -110,7 +110,7 @@ func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 		}
 	}
 	if setUpID := r.setUpRequirementToBlame(r.requirementsUnderTest()); end.State == verdict.Violated && setUpID != "" {
-		add(setUpID, end.Evidence, r.cases, false, true)
+		add(setUpID, end.Evidence, markUnreachable(r.cases), false, true)
 	} else if other := r.otherBehaviorToBlame(); end.State == verdict.Violated && other != "" {
 		add(other, end.Evidence, r.markReassigned(other, r.cases), false, false)
 	} else if end.State == verdict.Violated {
@@ -199,6 +199,28 @@ func setUpRequirementOf(subject []spec.ID) (setUpID spec.ID) {
 		}
 	}
 	return setUpID
+}
+
+// reachabilityRequirements has the requirement that each kind of address answers, apart from the cluster IP.
+var reachabilityRequirements = map[string]spec.ID{
+	"nodePort": spec.ProxyNodePortReachable, "externalIP": spec.ProxyExternalIPReachable, "loadBalancerIP": spec.ProxyLoadBalancerReachable,
+}
+
+// markUnreachable records the requirement that each unanswered case of a check's set-up breaks. A known deviation from that requirement then
+// covers the case, in whichever check it occurs.
+func markUnreachable(cases []verdict.Case) []verdict.Case {
+	mark := func(f *bug.Facts) {
+		if f.Observed == bug.NoAnswer {
+			f.Breaks = cmp.Or(f.Breaks, reachabilityRequirements[f.To])
+		}
+	}
+	for i := range cases {
+		mark(&cases[i].Facts)
+		for k := range cases[i].Similar {
+			mark(&cases[i].Similar[k])
+		}
+	}
+	return cases
 }
 
 // changeWatcher is a transport that marks the set-up phase of an API check as finished at its first update, patch or deletion.

@@ -29,6 +29,7 @@ type testbed struct {
 	usedSlotCount      int           // the number of scenarios so far; a scenario's number (slot) selects its names and addresses
 	pickFreeNodePort   func(context.Context) int32
 	leakedPortCount    int
+	sawLostAffinity    bool // whether a client has lost its session although nothing had changed
 	// sourcePorts holds the consecutive source ports assigned to probes with SamePort, keyed by client and destination.
 	sourcePorts     map[candidate.Probe]int
 	firstSourcePort int
