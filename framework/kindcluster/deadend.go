@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// The dead end is a next hop on the node's network whose MAC address belongs to nobody, so packets that are routed to it go no further.
+// The dead end is a next hop on the node's network, and packets that are routed to it go no further. Its MAC address is that of IEEE 802.3 pause
+// frames, which a Linux bridge always drops. A bridge would flood an unused unicast address, and the eBPF programs of the other nodes would answer.
 const (
 	deadEndIPv4 = "169.254.198.19"
 	deadEndIPv6 = "fe80::198:19"
-	deadEndMAC  = "02:00:c6:13:00:00"
+	deadEndMAC  = "01:80:c2:00:00:01"
 )
 
 // deadEndScript returns a script that routes the given ranges to the dead end, on a node that has pinned eBPF objects. An eBPF proxy may translate
