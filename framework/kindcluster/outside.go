@@ -217,9 +217,14 @@ func (o *Outside) containerEndpoints(ctx context.Context) (containerIPs []netip.
 	return containerIPs, net.JoinHostPort("127.0.0.1", port), nil
 }
 
+// disableChecksumOffloadScript makes the client's packets arrive with their checksums, as they do from another machine. A veth pair leaves
+// them uncomputed, and the kernel discards the ICMP error that an eBPF proxy makes by truncating such a TCP packet. kind's images have ethtool.
+const disableChecksumOffloadScript = "ethtool -K eth0 tx off >/dev/null || true\n"
+
 // entrypointScript returns the container's script. It adds the client addresses, routes each through its gateway node, and starts the agent.
 func (o *Outside) entrypointScript() string {
 	var s strings.Builder
+	s.WriteString(disableChecksumOffloadScript)
 	if o.nodeMTU == ethernetMTU {
 		s.WriteString(lowerMTUScript())
 	}
