@@ -2,6 +2,7 @@ package loadbalancers
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -30,12 +31,19 @@ var _ = ginkgo.Describe("two Services on different ports of one load-balancer ad
 })
 
 // addressInOtherFamily returns a documentation address in the opposite IP family to the given address. No probe is sent to it.
-func addressInOtherFamily(a netip.Addr) netip.Addr {
+// Each check needs its own host number, because a proxy may ignore a Service that has the address and port of another.
+func addressInOtherFamily(a netip.Addr, host int) netip.Addr {
 	if a.Is6() {
-		return netip.MustParseAddr("198.51.100.77")
+		return netip.MustParseAddr(fmt.Sprintf("198.51.100.%d", host))
 	}
-	return netip.MustParseAddr("2001:db8:7::1")
+	return netip.MustParseAddr(fmt.Sprintf("2001:db8:7::%d", host))
 }
+
+// These are the host numbers for addressInOtherFamily.
+const (
+	ingressHost = 77 + iota
+	externalIPHost
+)
 
 var _ = ginkgo.Describe("an ingress address of another family", func() {
 	check.It(spec.ProxyLoadBalancerOtherFamily, "keeps serving Services when one has a load balancer IP of the other IP family", check.Needs(spec.RoutedClient),
@@ -43,14 +51,14 @@ var _ = ginkgo.Describe("an ingress address of another family", func() {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			ingress := net.ExternalAddress()
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced()))
-			kit.Announce(ctx, net, svc, addressInOtherFamily(ingress), ingress)
+			kit.Announce(ctx, net, svc, addressInOtherFamily(ingress, ingressHost), ingress)
 			served := func(svc *corev1.Service) []check.Case {
 				return kit.ToClusterIP(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...)
 			}
 			net.Expect(ctx, "the Service gets a load balancer IP of the other IP family", append(served(svc), kit.EachWay(kit.ExposedAt(ingress), check.AnsweredByEach(pods...), kit.Outsiders(net)...)...)...)
 			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
 			net.Expect(ctx, "another Service is created", served(later)...)
-			kit.Announce(ctx, net, svc, addressInOtherFamily(ingress))
+			kit.Announce(ctx, net, svc, addressInOtherFamily(ingress, ingressHost))
 			net.Expect(ctx, "only the load balancer IP of the other IP family remains", append(served(svc), kit.Once(kit.EachWay(kit.ExposedAt(ingress), check.NotBy(pods...), kit.Outsiders(net)...))...)...)
 		})
 })
@@ -60,7 +68,7 @@ var _ = ginkgo.Describe("an external IP of another family", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()
-			other := addressInOtherFamily(external)
+			other := addressInOtherFamily(external, externalIPHost)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts(), kit.OnExternalIPs(other, external)))
 			paths := func(svc *corev1.Service) []check.Case {
 				return slices.Concat(
