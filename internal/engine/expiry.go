@@ -106,11 +106,11 @@ func hasFailed(o check.Observation) bool { return o.Failure != "" }
 
 // sessionOf returns the affinity session to watch for probe p of Service v, or nil if the session's timeout is not tested.
 func (st *Stage) sessionOf(m *batchMember, v *scenario.Service, p scenario.Probe, out *oracle.Outcome) *sessions.Session {
-	if !out.Expires && (!st.testsSessionTimeouts || out.Choices < 2) {
+	if !out.Expires && !st.testsSessionTimeouts || out.FewestChoices() < 2 {
 		return nil
 	}
 	timeout := cmp.Or(v.AffinityTimeout, corev1.DefaultClientIPServiceAffinitySeconds)
-	s := &sessions.Session{Timeout: time.Duration(timeout) * time.Second, Choices: out.Choices, Pool: [4]any{m, p.Node, p.Port, p.Family}}
+	s := &sessions.Session{Timeout: time.Duration(timeout) * time.Second, Choices: out.FewestChoices(), Pool: [4]any{m, p.Node, p.Port, p.Family}}
 	if st.testsSessionTimeouts {
 		fromHost, protocol := p.From == scenario.FromHost, v.Ports[p.Port].Protocol
 		for i, trait := range []any{[3]any{p.To, fromHost, v.Type == ""}, [2]any{p.To, fromHost}, nil, v.Type, p.To, [2]any{p.To, p.At}, p.Port, p.Family, protocol} {

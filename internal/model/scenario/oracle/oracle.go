@@ -68,6 +68,8 @@ type Outcome struct {
 	packetTestRequirement spec.ID
 	// preferredBackends, if not empty, are the nearby backends to which a proxy may send all traffic, even if every backend is otherwise expected to respond.
 	preferredBackends Set
+	// partlyHintedBackends, if not empty, are the only backends of a proxy that follows hints although some endpoint lacks them. That breaks only a SHOULD.
+	partlyHintedBackends Set
 	// extraRequirement is a further requirement that the implementation must support for this outcome to hold. Violations are never reported under it.
 	extraRequirement spec.ID
 	// exclusionRequirements maps the number of each backend that must not respond to the requirement that rules the backend out.

@@ -138,3 +138,24 @@ func TestSessions(t *testing.T) {
 		}
 	}
 }
+
+func TestASessionIsTimedOnlyIfEveryProxyHasAChoice(t *testing.T) {
+	const hinted = `,"zones":[0]`
+	for name, c := range map[string]struct {
+		first, second string
+		choices       int
+	}{
+		"both endpoints have the client's zone as a hint": {hinted, hinted, 2},
+		"no hint fits":                {`,"zones":[2]`, "", 2},
+		"only one endpoint has hints": {hinted, "", 1},
+	} {
+		state := stateJSON(`,"affinity":true,"distribution":"PreferClose"`, readyJSON(0, c.first)+","+readyJSON(1, c.second), `"from":"pod","to":"clusterIP"`)
+		s, err := scenario.Parse([]byte(`{"states":[` + state + `]}`))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if out, _ := testCluster.Expect(s, 0, s.States[0].Probes[0]); out.FewestChoices() != c.choices {
+			t.Errorf("%s: %d choices, want %d", name, out.FewestChoices(), c.choices)
+		}
+	}
+}

@@ -260,7 +260,7 @@ func (c *endpointChooser) keepHintedBackends() bool {
 		c.keepBackends(sameZone, byZone)
 		c.spreadRequirement = byZone
 	default:
-		c.spreadRequirement = spec.ProxyTopologyHintsIncomplete
+		c.spreadRequirement, c.partlyHintedBackends = spec.ProxyTopologyHintsIncomplete, cmp.Or(sameNode, sameZone)
 	}
 	// The outcome is specified only if trafficDistribution asks for this kind of hint. Otherwise a proxy may ignore the hints.
 	return c.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode || c.service.Distribution != "" && forNodes == 0

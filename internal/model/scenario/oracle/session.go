@@ -46,6 +46,11 @@ func (o *Outcome) MovedAfterFirst(from, to int) spec.ID {
 // guaranteedBackends returns the backends that get traffic no matter how the proxy implements trafficDistribution.
 func (o *Outcome) guaranteedBackends() Set { return cmp.Or(o.preferredBackends, o.Backends) }
 
+// FewestChoices is like Choices, but allows for a proxy that follows incomplete hints. A client with one choice cannot show that its session expired.
+func (o *Outcome) FewestChoices() int {
+	return min(o.Choices, cmp.Or(o.partlyHintedBackends, o.Backends).Len())
+}
+
 // continueSession fills in out.Session for a probe that is sent in both of the last two states.
 func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scenario.Probe) {
 	previous, state := &states[len(states)-2], &states[len(states)-1]
