@@ -1,5 +1,5 @@
 # The bugs of Cilium v1.20.2, for --expectations. ../README.md has their source lines.
-# The entries are from `conformance report baseline reports/cilium/v1.20.2/kind/bundle.tar.gz`, narrowed to those causes.
+# The entries are from `conformance report baseline`, and were edited to fit those causes. They cover --smoke and --quick, but not a full run.
 format: 2
 extends: built-in
 deviations:
@@ -93,7 +93,6 @@ deviations:
   reason: If both traffic policies are Local, in-cluster traffic to a load balancer IP reaches only local endpoints.
 - requirement: proxy-affinity-backend-lost
   when: {endpointsChanged: true, sessionAffinity: ClientIP}
-  from: [external, node]
   to: [clusterIP, externalIP, loadBalancerIP, nodePort]
   observed: answered-by-non-endpoint
   reason: Clients stay with a pod that left their Service, if another Service or a leaked node port still has it.
@@ -108,6 +107,12 @@ deviations:
   to: nodePort
   observed: answered-by-unready-endpoint
   reason: Clients stay with a pod that becomes unready. See ../defects/proxy-affinity-backend-lost.md.
+- requirement: proxy-traffic-distribution-same-zone
+  when: {hints: set, internalTrafficPolicy: Local, trafficDistribution: set}
+  from: external
+  observed: answered-by-wrong-endpoint
+  also: [proxy-ready-unset-used, proxy-topology-hints-used, proxy-traffic-distribution-same-node]
+  reason: internalTrafficPolicy Local turns off trafficDistribution for external traffic too.
 - requirement: proxy-headless-label
   to: clusterIP
   observed: no-answer
