@@ -375,7 +375,8 @@ func judge(report ginkgo.SpecReport) {
 		r.Requests = current.cp.journal.commands(setup.Requests)
 	}
 	open := r.Verdict == Unknown && !r.Interrupted()
-	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed != ""})
+	cutShort := slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then
+	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed != "" || cutShort})
 	current = nil
 }
 

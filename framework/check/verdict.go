@@ -185,7 +185,7 @@ type Event struct {
 	Result      *Result   `json:"result,omitempty"`
 	// Transient says that the environment left the result unknown by what may pass: a request that was given up, a timeout, too little memory.
 	Transient bool `json:"transient,omitempty"`
-	// Disturbed says that the result is unknown because something else interfered with the check, as its reason shows.
+	// Disturbed says that some requirement is undecided because something else interfered with the check, as its reason shows.
 	Disturbed bool `json:"disturbed,omitempty"`
 	// Postponed is why the check that ended is unknown so far. It runs once more at the end of the run.
 	Postponed string `json:"postponed,omitempty"`

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -19,8 +20,8 @@ const (
 // FirstAttempt is the name under which a result's evidence lists the earlier attempts of a retried check.
 const FirstAttempt = check.EarlierAttempt
 
-// attempts tracks retries. It holds back the results that a retry may change: inconclusive results, and passes followed by an API server
-// outage. It forwards all other events to the sink, including failures, which are final. It is safe for concurrent use.
+// attempts tracks retries. It holds back the results that a retry may change: inconclusive or disturbed results, and passes followed by an API
+// server outage. It forwards all other events to the sink. No retry clears a failure. It is safe for concurrent use.
 type attempts struct {
 	sink check.Sink
 	// earlier maps a check's display name to the attempts that the check made before this run was resumed.
@@ -46,6 +47,7 @@ func (a *attempts) pass(e check.Event) {
 	case repeated && e.Result.Interrupted(): // keep the earlier result, which is more informative than an interrupted retry
 		return
 	case repeated:
+		keepEarlierFailures(e.Result, before.Result)
 		recordEarlierAttempts(e.Result, before.Result.AllAttempts())
 		delete(a.heldResults, e.DisplayName())
 	default:
@@ -53,10 +55,12 @@ func (a *attempts) pass(e check.Event) {
 	}
 	r, why := e.Result, e.Result.Reason
 	switch {
-	case a.failIfRequestCrashesServer(r), r.Verdict == check.NonConformant, a.round >= maxRetries:
+	case a.failIfRequestCrashesServer(r), r.Verdict == check.NonConformant && !e.Disturbed, a.round >= maxRetries:
 		a.sink(e)
 		return
 	case e.Disturbed:
+		all := r.AllAttempts()
+		why = cmp.Or(why, all[len(all)-1].Evidence)
 	case r.Outage != nil && r.Verdict == check.Conformant:
 		why = "the API server went down right after it"
 	case e.Transient && a.round == 0 && a.unexplainedRetryCount < maxUnexplainedRetries:
@@ -70,6 +74,32 @@ func (a *attempts) pass(e check.Event) {
 	}
 	a.heldResults[e.DisplayName()] = e
 	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: why})
+}
+
+// keepEarlierFailures adds to r the failed cases that an earlier attempt saw before it was disturbed.
+func keepEarlierFailures(r, earlier *check.Result) {
+	if earlier.Failure == nil {
+		return
+	}
+	outcomes := slices.Clone(r.Recorded())
+	for _, failed := range earlier.Recorded() {
+		i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Requirement == failed.Requirement })
+		switch {
+		case failed.State != verdict.Violated:
+		case i < 0:
+			outcomes = append(outcomes, failed)
+		case outcomes[i].State != verdict.Violated:
+			outcomes[i] = failed
+		default:
+			for _, c := range failed.Observations {
+				if !slices.ContainsFunc(outcomes[i].Observations, func(again verdict.Case) bool { return again.Facts == c.Facts }) {
+					outcomes[i].Observations = append(slices.Clip(outcomes[i].Observations), c)
+				}
+			}
+		}
+	}
+	r.Failure = cmp.Or(r.Failure, earlier.Failure)
+	*r = r.WithOutcomes(outcomes)
 }
 
 func recordEarlierAttempts(r *check.Result, earlier []verdict.Attempt) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -142,6 +143,44 @@ func TestOnlyTheSameRequestBeforeTwoOutagesIsAFailure(t *testing.T) {
 		}
 		if len(got) != 1 || got[0].Verdict != c.want || len(got[0].Attempts) != len(c.attempts)-1 {
 			t.Errorf("%s: got %+v, want %s", name, got, c.want)
+		}
+	}
+}
+
+// With a baseline, a known bug and an outage in the same check must not leave the job inconclusive. The retry must not clear the bug either.
+func TestACheckThatFailedBeforeItWasDisturbedIsRetriedAndKeepsItsFailure(t *testing.T) {
+	failure := func(field string) check.Outcome {
+		return check.Outcome{Requirement: spec.APIExternalNameSyntax, State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Field: field}}}}
+	}
+	event := func(disturbed bool, outcomes ...check.Outcome) check.Event {
+		return check.Event{Check: "a", Disturbed: disturbed, Result: new(check.Result{Check: "a"}.WithOutcomes(outcomes))}
+	}
+	passed := check.Outcome{Requirement: spec.APIPatchValidation, State: verdict.Held}
+	for name, c := range map[string]struct {
+		retry       []check.Outcome
+		failedCases int
+	}{
+		"the retry does not test it":   {[]check.Outcome{passed}, 1},
+		"the retry passes it":          {[]check.Outcome{passed, {Requirement: spec.APIExternalNameSyntax, State: verdict.Held}}, 1},
+		"the retry fails the case too": {[]check.Outcome{passed, failure("a")}, 1},
+		"the retry fails another case": {[]check.Outcome{passed, failure("b")}, 2},
+	} {
+		var got []check.Result
+		a := &attempts{sink: func(e check.Event) {
+			if e.Result != nil {
+				got = append(got, *e.Result)
+			} else if e.Postponed != "an outage" {
+				t.Errorf("%s: postponed because of %q", name, e.Postponed)
+			}
+		}}
+		a.pass(event(true, failure("a"), check.Outcome{Requirement: spec.APIPatchValidation, State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: "an outage"}))
+		if len(a.next()) != 1 {
+			t.Fatalf("%s: the check is not retried", name)
+		}
+		a.pass(event(false, c.retry...))
+		if len(got) != 1 || !got[0].FollowsFromOutcomes() || got[0].VerdictOn(spec.APIPatchValidation) != check.Conformant ||
+			!got[0].Violates(spec.APIExternalNameSyntax) || len(got[0].Outcomes[1].Observations) != c.failedCases {
+			t.Errorf("%s: got %+v", name, got)
 		}
 	}
 }
