@@ -115,7 +115,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		return "", nil
 	}
 	if short := meter.describeMemoryPressure(); short != "" && !onVirtualClock() {
-		Abort("%s; %s", short, gomegatext.Plain(unmet))
+		TooSlow("%s; %s", short, gomegatext.Plain(unmet))
 	}
 	if r.Limit < w.Limit {
 		limit = r.Limit

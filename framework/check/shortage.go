@@ -11,6 +11,9 @@ import (
 // runs minutes late, so a timeout is not the implementation's fault. With enough memory the fraction is near zero, even on busy CPUs.
 const maxMemoryStallShare = 0.1
 
+// minMemoryStall keeps a brief stall from voiding a short wait. A virtual machine that reclaims idle page cache has such stalls with plenty of free memory.
+const minMemoryStall = 2 * time.Second
+
 // totalMemoryStallTime returns the total time that processes on the host have waited for memory. Tests replace it.
 var totalMemoryStallTime = memory.Stalled
 
@@ -38,7 +41,7 @@ func (m *memoryMeter) describeMemoryPressure() string {
 	stalled, known := totalMemoryStallTime()
 	stalled -= m.stallTimeAtStart
 	passed := time.Since(m.startTime)
-	if !m.isStallTimeKnown || !known || stalled < time.Duration(maxMemoryStallShare*float64(passed)) {
+	if !m.isStallTimeKnown || !known || stalled < max(minMemoryStall, time.Duration(maxMemoryStallShare*float64(passed))) {
 		return ""
 	}
 	return fmt.Sprintf("this machine was short of memory: processes stalled on memory for %.0f of %.0f s", stalled.Seconds(), passed.Seconds())

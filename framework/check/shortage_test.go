@@ -17,6 +17,7 @@ func TestShortageOfMemory(t *testing.T) {
 		want    string
 	}{
 		"enough":         {true, 900 * time.Millisecond, ""},
+		"a brief stall":  {true, 1500 * time.Millisecond, ""},
 		"short":          {true, 4 * time.Second, "this machine was short of memory: processes stalled on memory for 4 of 10 s"},
 		"nobody can say": {false, 4 * time.Second, ""},
 	} {
