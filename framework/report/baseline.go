@@ -152,9 +152,6 @@ func (f failure) rejectsValidWrite() bool {
 	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.Observed == bug.Status(http.StatusUnprocessableEntity) })
 }
 
-// If this many new entries have the same requirement and wrong result, the bug is probably random and not triggered by a setting.
-const entriesSuggestingRandomBug = 6
-
 func (u *baselineUpdate) rewriteEntries() {
 	converted := 0
 	for i := range u.file.Deviations {
@@ -209,13 +206,18 @@ func (u *baselineUpdate) rewriteEntries() {
 	for _, b := range u.bugs[len(u.file.Deviations):] {
 		key := [2]string{string(b.Requirement), string(b.Observed)}
 		alike[key]++
-		if alike[key] == entriesSuggestingRandomBug && b.Field == "" {
+		if alike[key] == bug.EntriesSuggestingChance && b.Field == "" {
 			u.addNote("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
 		}
 		entry := newBaselineEntry(b)
 		if u.exceedsRecordedRun() {
 			entry.markIntermittent()
 			u.addNote("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.runToWrite)
+		} else if b.Erratic {
+			entry.markIntermittent()
+		}
+		if b.Erratic {
+			u.addNote("intermittent: %s: %s; the settings do not explain which of these cases fail, so the entry covers them all", b.Requirement, b.Describe())
 		}
 		added := u.addOrMergeEntry(entry)
 		if added && u.file.existed {

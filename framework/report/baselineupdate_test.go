@@ -140,3 +140,21 @@ func TestAnEntryCanNameItsCheckByID(t *testing.T) {
 		t.Error("the entry does not cover exactly that check")
 	}
 }
+
+func TestABugThatSettingsDoNotExplainGetsOneIntermittentEntry(t *testing.T) {
+	var failed, passed []bug.Facts
+	for _, name := range []string{"highPort", "longName", "loopback", "manyPorts", "mirrored", "prefixName"} {
+		failed = append(failed, withSetting(remoteAnswerOverUDP, name))
+	}
+	passed = append(passed, remoteAnswerOverUDP)
+	r := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", failed...), resultWithPassedCases(localDropsID, "b", passed...)})
+	text, notes := mustUpdateBaseline(t, r, "")
+	if strings.Count(text, "requirement:") != 1 || !strings.Contains(text, "intermittent: true") || !strings.Contains(fmt.Sprint(notes), "the entry covers them all") {
+		t.Errorf("%s\n%s", notes, text)
+	}
+	overTCP := remoteAnswerOverUDP
+	overTCP.When = "externalTrafficPolicy=Local"
+	if exitCodeWith(t, text, resultWithFailedCases(localDropsID, "b", passed...)) != 0 || exitCodeWith(t, text, resultWithFailedCases(localDropsID, "b", overTCP)) != 1 {
+		t.Errorf("the entry must cover the same feature, and no other:\n%s", text)
+	}
+}

@@ -15,10 +15,16 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 		var entries []Bug
 		for _, part := range root.mergedGroups {
 			left := slices.DeleteFunc(slices.Clone(part.attributedCases), func(c attributedCase) bool { return slices.ContainsFunc(entries, c.matchesBug) })
-			if len(left) > 0 {
-				for _, p := range e.patternsFor(root, part, left) {
-					entries = append(entries, Bug{Pattern: p})
-				}
+			if len(left) == 0 {
+				continue
+			}
+			patterns := e.patternsFor(root, part, left)
+			if feature := part.featurePattern(); len(patterns) >= EntriesSuggestingChance && feature.Typed() {
+				entries = append(entries, Bug{Pattern: feature, Erratic: true})
+				continue
+			}
+			for _, p := range patterns {
+				entries = append(entries, Bug{Pattern: p})
 			}
 		}
 		for _, b := range entries {
@@ -26,6 +32,23 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 		}
 	}
 	return all
+}
+
+// EntriesSuggestingChance is the number of entries for one wrong result at which chance or timing explains a bug better than settings do.
+// Such entries fit only the run that they come from.
+const EntriesSuggestingChance = 6
+
+// featurePattern returns what the failed cases of a traffic group share, if that is confined to a feature, by a setting or by the wrong
+// result. Otherwise it returns the zero Pattern, because such an entry would hide bugs in any Service.
+func (g *group) featurePattern() Pattern {
+	p := g.failedCases[0].Pattern()
+	for _, f := range g.failedCases {
+		p.widen(f.Pattern())
+	}
+	if p.When = p.When.triggeringSettings(); p.When == "" && p.Observed != AffinityLost || !g.isTraffic() {
+		return Pattern{}
+	}
+	return p
 }
 
 // attributedCase is a failed case with all its settings, and the requirement that it is attributed to.
@@ -85,7 +108,9 @@ func (e *Evidence) patternsFor(root, part *group, left []attributedCase) []Patte
 			s.cases = append(s.cases, other.attributedCases...)
 		}
 	}
-	return s.run()
+	return slices.DeleteFunc(s.run(), func(p Pattern) bool {
+		return !slices.ContainsFunc(left, func(c attributedCase) bool { return p.Matches(c.Facts) })
+	})
 }
 
 func (g *group) isTraffic() bool {

@@ -105,3 +105,55 @@ func FuzzPasses(f *testing.F) {
 		}
 	})
 }
+
+// randomFailures returns the entries for a bug that fails a third of the cases with the given settings, whatever their other settings are.
+func randomFailures(seed uint64, when Settings) (entries []Bug, failures []Failure) {
+	r := rand.New(rand.NewPCG(seed, 0))
+	var passes []Pass
+	for range 150 {
+		f := Facts{When: when, From: validClients[r.IntN(3)], To: "nodePort", Observed: NoAnswer}
+		for range 4 {
+			f.When.Flag([]string{"longName", "highPort", "afterFirstNode", "dualStack", "labels", "updated", "portName", "manyPorts"}[r.IntN(8)], true)
+		}
+		if r.IntN(3) == 0 {
+			failures = append(failures, Failure{Requirement: localDropsID, Failed: []Facts{f}})
+		} else {
+			passes = append(passes, Pass{From: f.From, To: f.To, When: f.When, RulesOut: NoAnswer})
+		}
+	}
+	var failed []Facts
+	for _, f := range failures {
+		failed = append(failed, f.Failed...)
+	}
+	return Entries(failures, NewEvidence(nil, passes, failed)), failures
+}
+
+func TestARandomBugInOneFeatureGetsOneEntryThatCoversItsNextRunButNoOtherBug(t *testing.T) {
+	const feature = "externalTrafficPolicy=Local"
+	entries, _ := randomFailures(1, feature)
+	if len(entries) != 1 || !entries[0].Erratic {
+		t.Fatalf("entries: %+v", entries)
+	}
+	_, next := randomFailures(2, feature)
+	for _, f := range next {
+		if !anyEntryCovers(entries, f.Requirement, f.Failed[0]) {
+			t.Errorf("no entry covers %+v", f)
+		}
+	}
+	for _, other := range []Facts{
+		{From: "pod", To: "nodePort", Observed: NoAnswer},
+		{When: feature, From: "pod", To: "clusterIP", Observed: NoAnswer},
+		{When: feature, From: "pod", To: "nodePort", Observed: RemoteEndpoint},
+	} {
+		if anyEntryCovers(entries, localDropsID, other) {
+			t.Errorf("%+v is covered", other)
+		}
+	}
+}
+
+func TestARandomBugInAnyServiceKeepsItsNarrowEntries(t *testing.T) {
+	entries, _ := randomFailures(1, "")
+	if len(entries) < EntriesSuggestingChance || slices.ContainsFunc(entries, func(b Bug) bool { return b.Erratic }) {
+		t.Errorf("entries: %+v", entries)
+	}
+}

@@ -30,6 +30,8 @@ type Pattern struct {
 type Bug struct {
 	Requirement spec.ID `json:"requirement"`
 	Pattern
+	// Erratic is set by Entries if no short list of settings tells the failed cases from the passed ones. The pattern then matches both.
+	Erratic bool `json:"-"`
 }
 
 // Typed reports whether any field of the pattern is set.
