@@ -137,14 +137,7 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	}
 	// A precheck (a case's single first request) has a short timeout, so a timeout counts only if the case's previous precheck timed out too.
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutPrechecks[i] == nil })
-	if p.stages != nil && len(silent) > 0 { // stages is set for large batches, which can overflow a busy backend's socket buffer; resend the lost prechecks
-		again := make([][]candidate.Outcome, len(p.cases))
-		for i := range silent {
-			again[i] = silent[i]
-		}
-		p.resend(ctx, p.cases, slices.Sorted(maps.Keys(silent)), again)
-		maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return again[i][0].Result != candidate.Dropped })
-	}
+	p.forgetDelayedPrechecks(ctx, silent)
 	known := map[int][]candidate.Outcome{}
 	maps.Copy(known, silent)
 	for i, reached := range p.stages {
@@ -165,6 +158,24 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	}
 	p.setLaggingNodeTest(slices.Clone(unmet), func(some []int) []int { return p.sendFullSamples(ctx, some) })
 	return len(unmet) == 0
+}
+
+// forgetDelayedPrechecks resends, with a long timeout, the timed-out prechecks that load can explain, and removes those that then get a response. A large
+// batch can overflow a busy backend's socket buffer, and a backend that is short of CPU responds late to a connection that its kernel has accepted.
+func (p *casePoller) forgetDelayedPrechecks(ctx context.Context, silent map[int][]candidate.Outcome) {
+	ginkgo.GinkgoHelper()
+	doubtful := slices.DeleteFunc(slices.Sorted(maps.Keys(silent)), func(i int) bool { return p.stages == nil && !silent[i][0].Stranger })
+	if len(doubtful) == 0 {
+		return
+	}
+	again := make([][]candidate.Outcome, len(p.cases))
+	for _, i := range doubtful {
+		again[i] = silent[i]
+	}
+	p.resend(ctx, p.cases, doubtful, again)
+	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool {
+		return again[i] != nil && again[i][0].Result != candidate.Dropped
+	})
 }
 
 // confirm reports whether the cases still pass with a few more requests. The parameter samples is the minimum number of requests for a

@@ -88,8 +88,11 @@ func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 			unaccepted++
 		}
 	}
-	if c.Want.Silent || lost == 0 || len(rest) == 0 || unaccepted > max(1, len(outcomes)/requestsPerToleratedLoss) {
+	if c.Want.Silent || lost == 0 || unaccepted > max(1, len(outcomes)/requestsPerToleratedLoss) {
 		return false
+	}
+	if len(rest) == 0 {
+		return unaccepted == 0 && lost <= retryBatchSize
 	}
 	if still, ok := c.Want.recheckExpectation(); ok {
 		return still.Met(rest)

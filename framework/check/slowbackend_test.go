@@ -1,8 +1,11 @@
 package check
 
 import (
+	"cmp"
+	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -24,6 +27,40 @@ func TestPayloadsThatAllTimedOutAreRetried(t *testing.T) {
 	for payload, retried := range map[int]bool{0: false, 1 << 20: true} {
 		if got := onlyFewRequestsLost(&Case{Want: want, Payload: payload}, timedOut); got != retried {
 			t.Errorf("payload of %d bytes: retried=%t", payload, got)
+		}
+	}
+}
+
+// slowBackend accepts connections at once, and responds after a delay.
+type slowBackend struct {
+	candidate.DataPlane
+	delay time.Duration
+}
+
+func (slowBackend) Nodes() []candidate.Node { return nil }
+
+func (b slowBackend) Send(_ context.Context, probes []candidate.Probe) (outcomes [][]candidate.Outcome, _ error) {
+	for _, probe := range probes {
+		o := answerFrom("app")
+		if cmp.Or(probe.Timeout, candidate.DefaultProbeTimeout) < b.delay {
+			o = candidate.Outcome{Result: candidate.Dropped, Stranger: true}
+		}
+		outcomes = append(outcomes, slices.Repeat([]candidate.Outcome{o}, max(1, probe.Count)))
+	}
+	return outcomes, nil
+}
+
+// When another case keeps failing, the last poll decides. It must wait for a slow backend, but still fail a connection that stalls for good.
+func TestTheLastPollWaitsForABackendThatAcceptedTheConnection(t *testing.T) {
+	for delay, met := range map[time.Duration]bool{3 * time.Second: true, time.Hour: false} {
+		c := Case{Want: AnsweredBy(candidate.Pod{PodName: answerFrom("app").Pod})}
+		p := &casePoller{
+			Network: &Network{plane: slowBackend{delay: delay}}, cases: []Case{c}, probes: []candidate.Probe{c.probe()}, timeLimit: time.Minute,
+			precheckTimeout: firstPrecheckTimeout, mayPassByChance: []bool{false},
+			timedOutPrechecks: map[int][]candidate.Outcome{0: {{Result: candidate.Dropped, Stranger: true}}},
+		}
+		if got := p.poll(t.Context(), true); got != met {
+			t.Errorf("with a delay of %s, met is %t: %s", delay, got, describeOutcomes(p.outcomes[0]))
 		}
 	}
 }
