@@ -157,3 +157,14 @@ func TestARandomBugInAnyServiceKeepsItsNarrowEntries(t *testing.T) {
 		t.Errorf("entries: %+v", entries)
 	}
 }
+
+// Cilium keeps a session on a removed endpoint. A Service that has no endpoints left passes, which says nothing about the number of endpoints as a trigger.
+func TestNoPassWithSessionAffinityRulesOutAWrongChoiceOfEndpoint(t *testing.T) {
+	const affinity = "sessionAffinity=ClientIP"
+	f := Facts{When: "servingEndpoints=several\n" + affinity, From: "pod", To: "clusterIP", Observed: NonEndpoint}
+	other := Facts{When: "externalIPs=set\n" + affinity, From: f.From, To: f.To, Observed: f.Observed}
+	e := NewEvidence(nil, []Pass{{From: f.From, To: f.To, When: affinity, RulesOut: NonEndpoint}, {From: f.From, To: f.To, RulesOut: NonEndpoint}}, nil)
+	if got := Entries([]Failure{{Requirement: spec.ProxyAffinityBackendLost, Failed: []Facts{f, other}}}, e); len(got) != 1 || got[0].When != affinity {
+		t.Errorf("entries: %+v", got)
+	}
+}

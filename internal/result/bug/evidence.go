@@ -31,7 +31,9 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 	for _, p := range passes {
 		if !seen[p] {
 			kind := Facts{When: p.When, From: p.From, To: p.To}.caseBits()
-			seen[p], e.passedKinds = true, append(e.passedKinds, passedCaseKind{kind, p.RulesOut, p.Sampled, p.Unconfirmed, failedKinds[kind]})
+			// Even if no answer was expected, it is luck whether a session led to the endpoint that a bug still uses.
+			fewChoices := p.Sampled || p.When.Get("sessionAffinity") == "ClientIP"
+			seen[p], e.passedKinds = true, append(e.passedKinds, passedCaseKind{kind, p.RulesOut, fewChoices, p.Unconfirmed, failedKinds[kind]})
 		}
 	}
 	return e
