@@ -78,9 +78,9 @@ func TestAPassNarrowsAnEntryUnlessItMayBeLuck(t *testing.T) {
 		smallSample bool
 		want        Settings
 	}{
-		{Always, true, "sessionAffinity=None"}, {ForSomeProbes, true, ""}, {ForSomeProbes, false, "sessionAffinity=None"}, {AtTimes, false, ""},
+		{Always, true, "protocol=TCP"}, {ForSomeProbes, true, ""}, {ForSomeProbes, false, "protocol=TCP"}, {AtTimes, false, ""},
 	} {
-		e := NewEvidence(nil, []Pass{{From: f.From, To: f.To, When: "sessionAffinity=ClientIP", RulesOut: NoAnswer, Sampled: c.smallSample}}, nil)
+		e := NewEvidence(nil, []Pass{{From: f.From, To: f.To, When: "protocol=UDP", RulesOut: NoAnswer, Sampled: c.smallSample}}, nil)
 		if got := Entries([]Failure{{Requirement: localDropsID, Failed: []Facts{f}, Chance: map[string]Chance{NoAnswer: c.chance}}}, e); got[0].When != c.want {
 			t.Errorf("%+v: %+v", c, got)
 		}
