@@ -64,3 +64,23 @@ func TestTheLastPollWaitsForABackendThatAcceptedTheConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestAFewStallsDoNotDecideTheWrongResultOfACaseThatFailsAnyway(t *testing.T) {
+	a, b := answerFrom("a"), answerFrom("b")
+	stalled, dropped := candidate.Outcome{Result: candidate.Dropped, Stranger: true}, candidate.Outcome{Result: candidate.Dropped}
+	c := &Case{Want: AlwaysBySame(candidate.Pod{PodName: a.Pod}, candidate.Pod{PodName: b.Pod})}
+	for name, x := range map[string]struct {
+		others  []candidate.Outcome
+		removed int
+	}{
+		"a stall beside a lost session":     {[]candidate.Outcome{stalled, b}, 1},
+		"a stall alone":                     {[]candidate.Outcome{stalled}, 0},
+		"many stalls beside a lost session": {[]candidate.Outcome{stalled, stalled, stalled, b}, 0},
+		"a drop beside a lost session":      {[]candidate.Outcome{dropped, b}, 0},
+	} {
+		all := append(slices.Repeat([]candidate.Outcome{a}, 26), x.others...)
+		if removed := len(all) - len(withoutIncidentalStalls(c, all)); removed != x.removed {
+			t.Errorf("%s: %d outcomes were removed, want %d", name, removed, x.removed)
+		}
+	}
+}
