@@ -60,7 +60,7 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 	n.withModeledRoute(c, func(route *recap.Route) {
 		f = route.Facts
 		if len(wrong) > 0 {
-			wrong = withoutIncidentalStalls(c, wrong)
+			wrong = withoutIncidentalLosses(c, wrong)
 			f.Observed = route.WrongResult(c.outcomePredicates(make([]candidate.Outcome, len(wrong))), wrong)
 		}
 	})

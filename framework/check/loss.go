@@ -100,10 +100,10 @@ func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 	return c.Want.Met(rest)
 }
 
-// withoutIncidentalStalls removes the few accepted connections that timed out, if the other requests fail the case by themselves. Such a case is not
-// retried, so a slow backend would otherwise decide its kind of wrong result, and a known bug would look like a new one.
-func withoutIncidentalStalls(c *Case, outcomes []candidate.Outcome) []candidate.Outcome {
-	rest := slices.DeleteFunc(slices.Clone(outcomes), func(o candidate.Outcome) bool { return o.Result == candidate.Dropped && o.Stranger })
+// withoutIncidentalLosses removes the few requests that timed out, if the other requests fail the case by themselves. Such a case is not
+// retried, so a lost packet or a slow backend would otherwise decide its kind of wrong result, and a known bug would look like a new one.
+func withoutIncidentalLosses(c *Case, outcomes []candidate.Outcome) []candidate.Outcome {
+	rest := slices.DeleteFunc(slices.Clone(outcomes), func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	still, ok := c.Want.recheckExpectation()
 	if !ok || c.Want.Silent || len(outcomes)-len(rest) > len(outcomes)/requestsPerToleratedLoss || still.Met(rest) {
 		return outcomes

@@ -65,7 +65,7 @@ func TestTheLastPollWaitsForABackendThatAcceptedTheConnection(t *testing.T) {
 	}
 }
 
-func TestAFewStallsDoNotDecideTheWrongResultOfACaseThatFailsAnyway(t *testing.T) {
+func TestAFewTimeoutsDoNotDecideTheWrongResultOfACaseThatFailsAnyway(t *testing.T) {
 	a, b := answerFrom("a"), answerFrom("b")
 	stalled, dropped := candidate.Outcome{Result: candidate.Dropped, Stranger: true}, candidate.Outcome{Result: candidate.Dropped}
 	c := &Case{Want: AlwaysBySame(candidate.Pod{PodName: a.Pod}, candidate.Pod{PodName: b.Pod})}
@@ -73,13 +73,13 @@ func TestAFewStallsDoNotDecideTheWrongResultOfACaseThatFailsAnyway(t *testing.T)
 		others  []candidate.Outcome
 		removed int
 	}{
-		"a stall beside a lost session":     {[]candidate.Outcome{stalled, b}, 1},
-		"a stall alone":                     {[]candidate.Outcome{stalled}, 0},
-		"many stalls beside a lost session": {[]candidate.Outcome{stalled, stalled, stalled, b}, 0},
-		"a drop beside a lost session":      {[]candidate.Outcome{dropped, b}, 0},
+		"a stall beside a lost session":    {[]candidate.Outcome{stalled, b}, 1},
+		"a stall alone":                    {[]candidate.Outcome{stalled}, 0},
+		"many drops beside a lost session": {[]candidate.Outcome{dropped, dropped, stalled, b}, 0},
+		"a drop beside a lost session":     {[]candidate.Outcome{dropped, b}, 1},
 	} {
 		all := append(slices.Repeat([]candidate.Outcome{a}, 26), x.others...)
-		if removed := len(all) - len(withoutIncidentalStalls(c, all)); removed != x.removed {
+		if removed := len(all) - len(withoutIncidentalLosses(c, all)); removed != x.removed {
 			t.Errorf("%s: %d outcomes were removed, want %d", name, removed, x.removed)
 		}
 	}
