@@ -6,12 +6,13 @@ import (
 	"strings"
 )
 
-// The dead end is a next hop on the node's network, and packets that are routed to it go no further. Its MAC address is that of IEEE 802.3 pause
-// frames, which a Linux bridge always drops. A bridge would flood an unused unicast address, and the eBPF programs of the other nodes would answer.
+// The dead end is a next hop on the node's network, and packets that are routed to it go no further. It has the node's own MAC address, because
+// a bridge does not send a frame back to its port, unless that is in hairpin mode. A bridge floods an unused unicast address, and Cilium on the other
+// nodes then answers. With a multicast address that a bridge drops, Calico loses the packets that it has translated.
 const (
 	deadEndIPv4 = "169.254.198.19"
 	deadEndIPv6 = "fe80::198:19"
-	deadEndMAC  = "01:80:c2:00:00:01"
+	deadEndMAC  = `"$(cat /sys/class/net/eth0/address)"`
 )
 
 // deadEndScript returns a script that routes the given ranges to the dead end, on a node that has pinned eBPF objects. An eBPF proxy may translate

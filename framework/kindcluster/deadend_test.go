@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// A bridge floods frames for any other unused address to all nodes (br_handle_frame in Linux's net/bridge/br_input.c).
-func TestTheDeadEndIsAnAddressThatABridgeDrops(t *testing.T) {
+// A bridge drops a frame for the port that it came from (should_deliver in Linux's net/bridge/br_forward.c).
+func TestTheDeadEndIsAUnicastAddressThatABridgeDrops(t *testing.T) {
 	script := deadEndScript([]netip.Prefix{netip.MustParsePrefix("198.19.0.0/16")})
 	for _, hop := range []string{deadEndIPv4, deadEndIPv6} {
-		if want := "ip neigh replace " + hop + " lladdr 01:80:c2:00:00:01 "; !strings.Contains(script, want) {
+		if want := "ip neigh replace " + hop + ` lladdr "$(cat /sys/class/net/eth0/address)" `; !strings.Contains(script, want) {
 			t.Errorf("no %q in\n%s", want, script)
 		}
 	}
