@@ -60,8 +60,10 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 	n.withModeledRoute(c, func(route *recap.Route) {
 		f = route.Facts
 		if len(wrong) > 0 {
-			wrong = withoutIncidentalLosses(c, wrong)
-			f.Observed = route.WrongResult(c.outcomePredicates(make([]candidate.Outcome, len(wrong))), wrong)
+			classify := func(outcomes []candidate.Outcome) string {
+				return route.WrongResult(c.outcomePredicates(make([]candidate.Outcome, len(outcomes))), outcomes)
+			}
+			f = withKnownResult(f, classify(withoutIncidentalLosses(c, wrong)), classify(wrong))
 		}
 	})
 	return f

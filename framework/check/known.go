@@ -19,6 +19,18 @@ func KnownBug(id spec.ID, f bug.Facts) bool {
 	return anyKnownBug(func(k bug.Known) bool { return k.Typed() && (k.Own || k.Names(id)) && k.Covers(id, f) })
 }
 
+// withKnownResult completes the facts of a case that is wrong in several ways. It takes the first of the results that a known deviation
+// describes, or else the first, because a baseline may list the case under any of them.
+func withKnownResult(f bug.Facts, results ...string) bug.Facts {
+	for _, f.Observed = range results {
+		if anyKnownBug(func(k bug.Known) bool { return k.Typed() && k.Matches(f) }) {
+			return f
+		}
+	}
+	f.Observed = results[0]
+	return f
+}
+
 // KnownInAnyForm reports whether requirement id has a known deviation without a bug.Pattern, so that any kind of failure may match that deviation.
 func KnownInAnyForm(id spec.ID) bool {
 	return setup.KnownBugs == nil && KnownToBreak(id) || anyKnownBug(func(k bug.Known) bool { return !k.Typed() && k.Requirement == id })
