@@ -31,7 +31,8 @@ const (
 
 // affinityClients are the clients of a timeout test, with the outcome of each client's last connection.
 type affinityClients struct {
-	net *check.Network
+	net  *check.Network
+	pods []candidate.Pod
 	// clientTargets are pairs of a client and a destination. Each pair has its own affinity session.
 	clientTargets []check.Case
 	serviceNames  []string
@@ -68,7 +69,7 @@ func newAffinityTimeoutFixture(ctx context.Context, net *check.Network) *affinit
 func (fixture *affinityTimeoutFixture) createServicesAndClients(ctx context.Context, name string, options ...check.ServiceOption) *affinityClients {
 	ginkgo.GinkgoHelper()
 	net, pods := fixture.net, fixture.pods
-	clients := &affinityClients{net: net}
+	clients := &affinityClients{net: net, pods: pods}
 	expose := func(name string, more ...check.ServiceOption) *corev1.Service {
 		svc := net.Expose(ctx, kit.Exposed(name, slices.Concat(options, more, []check.ServiceOption{kit.Sticky(), kit.WithoutSelector()})...))
 		net.CreateSlice(ctx, net.Slice(svc, pods...))
@@ -110,16 +111,17 @@ func (clients *affinityClients) setAffinityTimeout(ctx context.Context, timeout 
 func (clients *affinityClients) connectAll(ctx context.Context) (before, now []candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	order := clients.net.Rand().Perm(len(clients.clientTargets))
-	probes := make([]candidate.Probe, len(clients.clientTargets))
+	cases := make([]check.Case, len(order))
 	for k, i := range order {
-		probes[k] = candidate.Probe{From: clients.clientTargets[i].From, To: clients.clientTargets[i].To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
+		cases[k] = clients.clientTargets[i]
+		cases[k].Want, cases[k].Shots = check.AnsweredBy(clients.pods...), 1
 	}
 	before, clients.lastOutcomes = clients.lastOutcomes, make([]candidate.Outcome, len(clients.clientTargets))
-	for k, os := range clients.net.Send(ctx, probes...) {
+	for k, os := range check.NeedSent(clients.net.ExpectNow(ctx, "each client connects once", cases...)) {
+		if len(os) == 0 {
+			check.Abort("%s cannot reach %s, so its session cannot be timed", cases[k].From, cases[k].To)
+		}
 		clients.lastOutcomes[order[k]] = os[0]
-	}
-	for i, c := range clients.clientTargets {
-		Expect(clients.lastOutcomes[i].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
 	}
 	return before, clients.lastOutcomes
 }

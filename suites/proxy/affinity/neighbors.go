@@ -47,7 +47,7 @@ func expectIdleSessionsExpire(ctx context.Context, net *check.Network, family co
 	for i := range kit.NodeCount(net) {
 		busyPods = append(busyPods, net.ClientPod(ctx, net.Node(i)))
 	}
-	idle, busy := &affinityClients{net: net}, &affinityClients{net: net}
+	idle, busy := &affinityClients{net: net, pods: pods}, &affinityClients{net: net, pods: pods}
 	for range servicesPerClientPod {
 		svc := net.Expose(ctx, kit.Exposed(net.Name("app"), kit.Selecting("app"), kit.Sticky(), kit.StickyTime(int32(neighborAffinityTimeout/time.Second)), check.WithFamilies(family)))
 		to := check.ServiceAddress(svc, kit.ExposedPort)
