@@ -73,19 +73,7 @@ func worseResult(a, b check.Result) check.Result {
 	if b.Failure == nil {
 		return a
 	}
-	outcomes := slices.Clone(a.Recorded())
-	for _, o := range b.Recorded() {
-		switch i := slices.IndexFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == o.Requirement }); {
-		case o.State != verdict.Violated:
-		case i < 0:
-			outcomes = append(outcomes, o)
-		case outcomes[i].State != verdict.Violated:
-			outcomes[i] = o
-		default:
-			outcomes[i].Cases, outcomes[i].Observations = slices.Concat(outcomes[i].Cases, o.Cases), slices.Concat(outcomes[i].Observations, o.Observations)
-		}
-	}
-	return a.WithOutcomes(outcomes)
+	return a.WithOutcomes(verdict.AddFailures(a.Recorded(), b.Recorded()))
 }
 
 // mergeResidue combines the objects that two parts left behind. It returns nil if neither part looked for any.

@@ -81,23 +81,7 @@ func keepEarlierFailures(r, earlier *check.Result) {
 	if earlier.Failure == nil {
 		return
 	}
-	outcomes := slices.Clone(r.Recorded())
-	for _, failed := range earlier.Recorded() {
-		i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Requirement == failed.Requirement })
-		switch {
-		case failed.State != verdict.Violated:
-		case i < 0:
-			outcomes = append(outcomes, failed)
-		case outcomes[i].State != verdict.Violated:
-			outcomes[i] = failed
-		default:
-			for _, c := range failed.Observations {
-				if !slices.ContainsFunc(outcomes[i].Observations, func(again verdict.Case) bool { return again.Facts == c.Facts }) {
-					outcomes[i].Observations = append(slices.Clip(outcomes[i].Observations), c)
-				}
-			}
-		}
-	}
+	outcomes := verdict.AddFailures(r.Recorded(), earlier.Recorded())
 	r.Failure = cmp.Or(r.Failure, earlier.Failure)
 	*r = r.WithOutcomes(outcomes)
 }

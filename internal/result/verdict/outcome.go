@@ -3,6 +3,8 @@
 package verdict
 
 import (
+	"slices"
+
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -45,6 +47,24 @@ type Outcome struct {
 	Settings []string `json:"settings,omitempty"`
 	// Varies marks a failure whose numbers differ between runs, because the check samples, races or draws at random.
 	Varies bool `json:"varies,omitempty"`
+}
+
+// AddFailures returns the outcomes of one run of a check, with the failed cases of another run added.
+func AddFailures(outcomes, others []Outcome) []Outcome {
+	outcomes = slices.Clone(outcomes)
+	for _, other := range others {
+		switch i := slices.IndexFunc(outcomes, func(o Outcome) bool { return o.Requirement == other.Requirement }); {
+		case other.State != Violated:
+		case i < 0:
+			outcomes = append(outcomes, other)
+		case outcomes[i].State != Violated:
+			outcomes[i] = other
+		default:
+			o := &outcomes[i]
+			o.Cases, o.Observations = slices.Concat(o.Cases, other.Cases), slices.Concat(o.Observations, other.Observations)
+		}
+	}
+	return outcomes
 }
 
 // Record is one run of one check. It has at most one outcome for each requirement.
