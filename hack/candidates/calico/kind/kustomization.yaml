@@ -28,3 +28,5 @@ patches:
             - {name: FELIX_USAGEREPORTINGENABLED, value: "false"}
             # Otherwise Felix sets kernel.unprivileged_bpf_disabled for the whole host, until it reboots.
             - {name: FELIX_BPFDISABLEUNPRIVILEGED, value: "false"}
+            # Otherwise a node that forwards external traffic misleads kind's bridge. See ../defects/redirect-to-peer.md.
+            - {name: FELIX_BPFREDIRECTTOPEER, value: Disabled}
