@@ -1,5 +1,5 @@
 # The bugs of Cilium v1.20.2 that --quick finds, for --expectations. ../README.md has their source lines.
-# `conformance report baseline` wrote this file; only the reasons were added.
+# `conformance report baseline` wrote this file; only the reasons and one `intermittent` were added.
 format: 2
 extends: built-in
 run: {seed: 1, quick: true, suite: proxy, feature: [DualStack, EndpointControllers, EndpointSlices, ExternalIPs, ExternalName, HeadlessService, HealthCheckNodePort, LoadBalancer, LoadBalancerSourceRanges, NodePort, ServiceDNS, ServiceEnvironment, ServicePorts, SessionAffinity, TerminatingEndpoints, TrafficDistribution, TrafficPolicy, UDP, VirtualIP], catalogue: 31}
@@ -34,6 +34,7 @@ deviations:
   to: nodePort
   observed: no-answer
   reason: Clients stay with a deleted pod if a leaked node port still has it, which happens only in some runs. See ../defects/proxy-affinity-backend-lost.md.
+  intermittent: true
 - requirement: proxy-external-local-from-cluster
   when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, localEndpoints: none}
   to: loadBalancerIP
