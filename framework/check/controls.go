@@ -117,7 +117,7 @@ func (n *Network) verifyClientConnectivity(ctx context.Context, cases []Case, ma
 }
 
 // stopsAtGateway reports whether from is an external client that cannot connect to the IP of pod, which is on another node than the client's gateway.
-// No document promises that path, and Calico's eBPF data plane drops it. A check tests it once for each gateway and IP family.
+// No document promises that path, and by default Calico's eBPF data plane drops it. A check tests it once for each gateway and IP family.
 func (n *Network) stopsAtGateway(ctx context.Context, from candidate.Client, pod candidate.Pod, family corev1.IPFamily) bool {
 	ginkgo.GinkgoHelper()
 	podIP := AddressOf(pod.Addresses, family)

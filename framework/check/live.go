@@ -31,10 +31,11 @@ func (n *Network) PodsLive(ctx context.Context) {
 }
 
 // firstEndedPod returns the first element of started that is in the namespace but has no Running Pod in objects.
+// A backend outside the cluster never has a Pod.
 func firstEndedPod(objects []corev1.Pod, started []candidate.Pod, namespace string) (candidate.Pod, bool) {
 	for _, p := range started {
 		running := slices.ContainsFunc(objects, func(o corev1.Pod) bool { return o.Name == p.Name && o.Status.Phase == corev1.PodRunning })
-		if p.Namespace == namespace && !running {
+		if p.Namespace == namespace && !p.Outside && !running {
 			return p, true
 		}
 	}

@@ -22,6 +22,7 @@ func TestFirstEnded(t *testing.T) {
 		ended   string
 	}{
 		{nil, ""},
+		{[]candidate.Pod{{PodName: pod("ns", "host").PodName, Outside: true}}, ""},
 		{[]candidate.Pod{pod("ns", "runs"), pod("other", "elsewhere")}, ""},
 		{[]candidate.Pod{pod("ns", "runs"), pod("ns", "failed")}, "failed"},
 		{[]candidate.Pod{pod("ns", "done")}, "done"},
