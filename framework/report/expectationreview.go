@@ -45,7 +45,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		case x.expired(run.Started):
 			r.noteExpectation("known deviation %d (%s) expired on %s and no longer covers failures; extend or remove it", i+1, x.Requirement, x.Expires)
 		case len(verdicts) == 0 && len(m.outcomesCoveredBy(x)) == 0:
-			if cause := r.whyUnmatched(x); cause != "" {
+			if cause := m.whyUnmatched(x); cause != "" {
 				r.noteExpectation("known deviation %d (%s) matches nothing: %s", i+1, x.Requirement, cause)
 			}
 		}
@@ -96,20 +96,22 @@ func (r *Report) noteExpectation(format string, args ...any) {
 	}
 }
 
-// whyUnmatched explains why expectations entry x matched no result. It returns "" if a partial run left out the entry's whole requirement.
-func (r *Report) whyUnmatched(x *Expectation) string {
+// whyUnmatched explains why expectations entry x matched no result. It returns "" if a partial run left out the entry's cases.
+func (m *expectationMatcher) whyUnmatched(x *Expectation) string {
 	var names []string
 	named := false
-	for _, c := range r.checksOf(x.Requirement) {
-		names, named = append(names, c.Check), named || x.names(c.Requirements, c.Check, &r.Candidate)
+	for _, c := range m.checksOf(x.Requirement) {
+		names, named = append(names, c.Check), named || x.names(c.Requirements, c.Check, &m.Candidate)
 	}
-	switch excluded := x.excludes(&r.Candidate); {
-	case len(names) == 0 && (r.NotRun > 0 || r.Selection != nil && r.Selection.Partial()):
+	switch excluded := x.excludes(&m.Candidate); {
+	case len(names) == 0 && (m.NotRun > 0 || m.Selection != nil && m.Selection.Partial()):
 		return ""
 	case len(names) == 0:
 		return "this run has no check for that requirement"
 	case excluded != "":
 		return excluded
+	case named && !m.retestedCasesOf(x):
+		return ""
 	case named:
 		return "its checks failed on a different requirement"
 	}

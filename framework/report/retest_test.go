@@ -139,6 +139,19 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 	}
 }
 
+func TestOnlyTheExperimentOfItsBaselineShowsThatAnEntryMatchesNothing(t *testing.T) {
+	other := resultWithFailedCases(spec.ProxyHairpin, "a")
+	other = other.WithOutcomes([]check.Outcome{{Requirement: spec.ProxyHairpin, State: verdict.Violated}, {Requirement: localDropsID, State: verdict.Held}})
+	for _, smoke := range []bool{false, true} {
+		run := Run{Seed: 1, Selection: &Selection{Quick: true, Smoke: smoke}, Expectations: parseUserExpectations(t, remoteAnswerYAML+"run: {seed: 1, quick: true}\n")}
+		run.Selection.Baseline = &BaselineRun{Experiment: *run.Expectations.Run}
+		notes := Build(run, []check.Result{other}).ExpectationNotes
+		if strings.Contains(fmt.Sprint(notes), "known deviation 1 ") == smoke {
+			t.Errorf("smoke=%t: the run notes %q", smoke, notes)
+		}
+	}
+}
+
 func TestABaselineRecordsItsWidestRun(t *testing.T) {
 	known, other := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)
 	quick, proxy := Selection{Quick: true}, Selection{Quick: true, Suites: []string{"proxy"}}
