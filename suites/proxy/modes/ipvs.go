@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 			const tries = 5
 			node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{SyncPeriod: shortSyncPeriod.String()})
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, kit.Exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app", check.WithFamilies(corev1.IPv4Protocol)))
 			served := kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), client, check.Host(node.Name))
 			net.Expect(ctx, "the Service is created", served...)
 			at := check.ServiceAddress(svc, kit.ExposedPort)
