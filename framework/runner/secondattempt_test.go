@@ -162,6 +162,7 @@ func TestACheckThatFailedBeforeItWasDisturbedIsRetriedAndKeepsItsFailure(t *test
 	}{
 		"the retry does not test it":   {[]check.Outcome{passed}, 1},
 		"the retry passes it":          {[]check.Outcome{passed, {Requirement: spec.APIExternalNameSyntax, State: verdict.Held}}, 1},
+		"the retry fails the case too": {[]check.Outcome{passed, failure("a")}, 2}, // once for each attempt
 		"the retry fails another case": {[]check.Outcome{passed, failure("b")}, 2},
 	} {
 		var got []check.Result
