@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// routeAfterUpdate creates a Service and its EndpointSlice, updates both by replacing oldText with newText in their JSON, and returns a probe's route.
-func routeAfterUpdate(oldText, newText string) *Route {
+// routeAfterUpdate creates a Service and its EndpointSlice, updates both by replacing pairs of old and new text in their JSON, and returns a probe's route.
+func routeAfterUpdate(oldAndNew ...string) *Route {
 	c := NewCluster()
 	for i, pod := range []string{"near", "far"} {
 		c.FollowPod(transcript.Start, candidate.Pod{PodName: candidate.PodName{Name: pod}, Node: pod, Addresses: []netip.Addr{netip.MustParseAddr(fmt.Sprint("10.1.0.", i))}})
@@ -25,7 +25,7 @@ func routeAfterUpdate(oldText, newText string) *Route {
 			"endpoints":[{"addresses":["10.1.0.0"],"nodeName":"near"}]}`,
 	} {
 		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(object)})
-		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(strings.Replace(object, oldText, newText, 1))})
+		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(strings.NewReplacer(oldAndNew...).Replace(object))})
 	}
 	return c.Route(&candidate.Probe{To: netip.MustParseAddrPort("10.96.0.1:80"), Protocol: "TCP"}, verdict.Place{Kind: verdict.FromPod, Node: "near"}, verdict.Place{})
 }
@@ -53,6 +53,23 @@ func TestAPassRulesOutOnlyWhatItCouldHaveShown(t *testing.T) {
 		p := routeAfterUpdate(`"endpoints":[`, `"endpoints":[`+further).Pass(Expectation{Accepts: isNear, Sticky: isNear}, []candidate.Outcome{near})
 		if p.RulesOut.Has(bug.UnreadyEndpoint) != want || !p.RulesOut.Has(bug.NoAnswer) || !p.Sampled {
 			t.Errorf("%+v", p)
+		}
+	}
+}
+
+func TestAPassSaysNothingAboutAnEndpointThatTwoRulesExclude(t *testing.T) {
+	near := candidate.Outcome{Result: candidate.Answered, Pod: candidate.PodName{Name: "near"}}
+	isNear := func(o candidate.Outcome) bool { return o == near }
+	for far, want := range map[string]bool{
+		``:                                     true,
+		`,"conditions":{"ready":false}`:        false,
+		`,"hints":{"forZones":[{"name":"b"}]}`: false,
+		`,"conditions":{"ready":false,"serving":true,"terminating":true}`: false,
+	} {
+		route := routeAfterUpdate(`"spec":{`, `"spec":{"internalTrafficPolicy":"Local",`, `"endpoints":[`, `"endpoints":[{"addresses":["10.1.0.1"],"nodeName":"far"`+far+`},`)
+		p := route.Pass(Expectation{Accepts: isNear, Sticky: isNear}, []candidate.Outcome{near})
+		if p.RulesOut.Has(bug.RemoteEndpoint) != want || p.RulesOut.Has(bug.UnreadyEndpoint) || p.RulesOut.Has(bug.TerminatingEndpoint) || !p.RulesOut.Has(bug.NoAnswer) {
+			t.Errorf("with a remote endpoint%s, the pass rules out %v", far, p.RulesOut.List())
 		}
 	}
 }

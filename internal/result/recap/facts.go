@@ -164,19 +164,27 @@ func (c *Cluster) endpointsOfPod(endpoints []endpoint, name candidate.PodName) (
 
 // whyIneligible returns why the Pod should not get this traffic, such as bug.UnreadyEndpoint, or "" if the Pod is a usable endpoint.
 func (r *Route) whyIneligible(pod candidate.PodName) string {
+	return cmp.Or(r.reasonsToAvoid(pod)...)
+}
+
+// reasonsToAvoid returns every reason why the Pod should not get this traffic, the strongest first.
+func (r *Route) reasonsToAvoid(pod candidate.PodName) (reasons []string) {
 	listings := r.endpointsByPod[pod]
-	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
-	switch {
-	case len(listings) == 0:
-		return bug.NonEndpoint
-	case none(func(e endpoint) bool { return !e.Unready }):
-		return bug.UnreadyEndpoint
-	case r.isNodeLocal && (r.From == verdict.FromExternal || r.To == "clusterIP" || r.To == "nodePort") && none(func(e endpoint) bool { return e.Node == r.node }):
-		return bug.RemoteEndpoint
-	case none(func(e endpoint) bool { return !e.terminating }):
-		return bug.TerminatingEndpoint
+	if len(listings) == 0 {
+		return []string{bug.NonEndpoint}
 	}
-	return ""
+	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
+	unready := none(func(e endpoint) bool { return !e.Unready })
+	if unready {
+		reasons = append(reasons, bug.UnreadyEndpoint)
+	}
+	if r.isNodeLocal && (r.From == verdict.FromExternal || r.To == "clusterIP" || r.To == "nodePort") && none(func(e endpoint) bool { return e.Node == r.node }) {
+		reasons = append(reasons, bug.RemoteEndpoint)
+	}
+	if !unready && none(func(e endpoint) bool { return !e.terminating }) {
+		reasons = append(reasons, bug.TerminatingEndpoint)
+	}
+	return reasons
 }
 
 // Facts describes a request that got a wrong response, for matching known deviations. field is the API field at fault, and may be empty.

@@ -1,7 +1,6 @@
 package recap
 
 import (
-	"cmp"
 	"net/http"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -29,9 +28,12 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 			other.Pod = name
 			if name == first.Pod || want.Accepts(other) {
 				allowed++
-			} else {
-				add(true, cmp.Or(r.whyIneligible(name), bug.WrongEndpoint))
+				continue
 			}
+			// If two rules exclude an endpoint, a proxy that breaks one of them still avoids it. Topology hints may be such a rule.
+			reasons := r.reasonsToAvoid(name)
+			add(len(reasons) == 0, bug.WrongEndpoint)
+			add(len(reasons) == 1 && r.When.Get("hints") != "set", reasons...)
 		}
 		affinity, many := r.When.Get("sessionAffinity") == "ClientIP", len(outcomes) >= minRequestsToTestBalancing
 		add(true, bug.NoAnswer, bug.BrokenConnection, bug.WrongPort)
@@ -46,7 +48,7 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 		add(first.HTTP.Code == http.StatusOK, bug.Status(http.StatusServiceUnavailable))
 	default:
 		for name := range r.endpointsByPod {
-			add(true, unwantedAnswerKind(r.whyIneligible(name)))
+			add(len(r.reasonsToAvoid(name)) <= 1, unwantedAnswerKind(r.whyIneligible(name)))
 		}
 		add(!want.Accepts(candidate.Outcome{Result: candidate.Refused}), bug.Refused)
 		add(!want.Accepts(candidate.Outcome{Result: candidate.Dropped}), bug.Dropped)
