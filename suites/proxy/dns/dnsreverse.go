@@ -29,13 +29,18 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			net.Unexpose(ctx, app.Name)
 			next := kit.Exposed("next", check.WithClusterIP(app.Spec.ClusterIP))
 			next.Namespace = net.Namespace()
-			made := net.Create(ctx, next)
-			if !made.Accepted() {
-				if !kit.Allocated(ctx, net)[app.Spec.ClusterIP] {
-					check.TooSlow("the cluster IP of a deleted Service could not be reused: %s", made)
+			for attempt := 1; ; attempt++ {
+				made := net.Create(ctx, next)
+				if made.Accepted() {
+					break
 				}
-				check.Record("skipped", "cluster IP reuse, because the address was allocated to an unrelated Service: %s", made)
-				return
+				if kit.Allocated(ctx, net)[app.Spec.ClusterIP] {
+					check.Record("skipped", "cluster IP reuse, because the address was allocated to an unrelated Service: %s", made)
+					return
+				}
+				if attempt == 3 { // a Service that was deleted in between can explain one rejection
+					check.Abort("the cluster IP of a deleted Service could not be reused: %s", made)
+				}
 			}
 			net.ExpectRecords(ctx, "another Service reuses the cluster IP", check.Ask(primaryRecordType(net), dnsName(next), check.ResolvesTo(at(app))))
 			net.ExpectRecordsWithin(ctx, "its name resolves", kit.MissBound, ptrLookup(at(app), check.Names(dnsName(next))), ptrLookup(at(ports), check.Names(dnsName(ports))))
