@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -130,6 +131,9 @@ func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 			func(f failure) bool { return f.Requirement == o.Requirement },
 			failure.rejectsValidWrite,
 			func(f failure) bool { return f.check.Suite == o.check.Suite },
+			func(f failure) bool { // both test the API server
+				return f.check.Suite != string(spec.Proxy) && o.check.Suite != string(spec.Proxy)
+			},
 		} {
 			if i < 0 {
 				i = slices.IndexFunc(u.bugs, func(b bug.Bug) bool {
@@ -213,7 +217,7 @@ func (u *baselineUpdate) rewriteEntries() {
 		if u.exceedsRecordedRun() {
 			entry.markIntermittent()
 			u.addNote("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.runToWrite)
-		} else if b.Erratic {
+		} else if b.Erratic || u.mayGoUnseen(b) {
 			entry.markIntermittent()
 		}
 		if b.Erratic {

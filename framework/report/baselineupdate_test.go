@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // resultWithPassedCases returns the result of a check in which the given cases passed. Each case rules out the wrong result in its Observed field.
@@ -156,5 +157,17 @@ func TestABugThatSettingsDoNotExplainGetsOneIntermittentEntry(t *testing.T) {
 	overTCP.When = "externalTrafficPolicy=Local"
 	if exitCodeWith(t, text, resultWithFailedCases(localDropsID, "b", passed...)) != 0 || exitCodeWith(t, text, resultWithFailedCases(localDropsID, "b", overTCP)) != 1 {
 		t.Errorf("the entry must cover the same feature, and no other:\n%s", text)
+	}
+}
+
+func TestOnlyABugOfTheAPIServerCanBlockAnAllocationCheck(t *testing.T) {
+	blocked := check.Result{Suite: "allocation", Check: string(spec.AllocRepairKeepsUsed) + ": a", Failure: &check.Failure{Message: "rejected"}}.WithOutcomes(
+		[]check.Outcome{{Requirement: spec.AllocRepairKeepsUsed, State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: "rejected"}})
+	api := resultWithFailedCases(spec.APIKindImmutable, "a", bug.Facts{Request: "update", Observed: bug.Accepted})
+	api.Suite = "apischema"
+	for want, failed := range map[bool]check.Result{true: api, false: resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)} {
+		if text, notes := mustUpdateBaseline(t, Build(Run{}, []check.Result{failed, blocked}), ""); strings.Contains(text, "blocks:") != want {
+			t.Errorf("want blocks to be %t: %s\n%s", want, notes, text)
+		}
 	}
 }

@@ -32,6 +32,36 @@ func (f failure) isAboutAllocatedValue() bool {
 // few values, so passing it later does not prove a fix.
 func (f failure) foundByChance() bool { return f.Incidental && f.isAboutAllocatedValue() }
 
+// mayGoUnseen reports whether a job with the same seed can miss every failed case of bug b although the bug remains. That is so for cases
+// that only shrinking tried, which a job skips for a known bug, and for a single failure that needed luck.
+func (m *expectationMatcher) mayGoUnseen(b bug.Bug) bool {
+	failures := slices.DeleteFunc(slices.Clone(m.outcomes), func(f failure) bool { return f.State != verdict.Violated || !f.showsBug(b) })
+	for _, f := range failures {
+		covered := func(c bug.Facts) bool { return b.Covers(f.Requirement, c) }
+		for i := range f.Observations {
+			c := &f.Observations[i]
+			shrunk := f.Incidental && c.Facts.From != "" && c.Waited == 0 && len(c.Similar) > 0
+			lucky := len(failures) == 1 && (f.foundByChance() || c.Unstable || isSmallMixedSample(c))
+			if !c.Met && !lucky && (covered(c.Facts) && !shrunk || slices.ContainsFunc(c.Similar, covered)) {
+				return false
+			}
+		}
+		if len(f.Observations) == 0 {
+			return false
+		}
+	}
+	return len(failures) > 0
+}
+
+// isSmallMixedSample reports whether the requests of a case had different results, and are so few that all could have had the right one.
+func isSmallMixedSample(c *verdict.Case) bool {
+	requests := 0
+	for _, t := range c.Observed.Results {
+		requests += t.Count
+	}
+	return len(c.Observed.Results) > 1 && requests < check.TrialsUntil(0.5)
+}
+
 // SampledFailures returns the requirements whose failure was found by random sampling. A later pass may be luck, so it may not prove a fix.
 func (r *Report) SampledFailures() (ids []spec.ID) {
 	for _, f := range r.failures() {
@@ -109,10 +139,15 @@ func (m *expectationMatcher) whyNotProvenFixed(f failure, other *expectationMatc
 	switch {
 	case c == nil && m.provenFixedByDedicatedChecks(f, other):
 		return ""
-	case c != nil && c.found().Violates(f.Requirement):
+	case c != nil && (c.found().Violates(f.Requirement) || slices.ContainsFunc(c.failures(), f.sharesTrafficCaseWith)):
 		return "the check still fails"
 	}
 	return m.whyNotTried(c, f, other.experiment())
+}
+
+// sharesTrafficCaseWith reports whether both failures have the same failed probe. Its requirement can differ, because a run does not diagnose a known failure.
+func (f failure) sharesTrafficCaseWith(other failure) bool {
+	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.From != "" && slices.Contains(other.cases, c) })
 }
 
 // provenFixedByDedicatedChecks reports whether failure f, which an unrelated check found by chance, is shown to be fixed. A run with --focus may

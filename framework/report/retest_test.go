@@ -245,3 +245,47 @@ func TestABlockedRequirementIsNotFixedWhileItsCauseShowsElsewhere(t *testing.T) 
 		}
 	}
 }
+
+// shrunkFailure returns the result of a generated check that failed the case original, and reports it as the smaller case shrunk.
+func shrunkFailure(shrunk, original bug.Facts) check.Result {
+	r := generatedCheckResult(localDropsID, shrunk)
+	r.Outcomes[0].Observations[0].Similar = []bug.Facts{original}
+	return r
+}
+
+func TestAShrunkFailureIsNotFixedWhileItsOriginalCaseFails(t *testing.T) {
+	shrunk := bug.Facts{When: "updated=true", From: "pod", To: "clusterIP", Observed: bug.Unbalanced}
+	original := bug.Facts{When: "dualStack=true", From: "external", To: "nodePort", Observed: bug.NoAnswer}
+	first := Build(runStartedAt(1), []check.Result{shrunkFailure(shrunk, original)})
+	job := generatedCheckResult(spec.ProxyNodePortReachable, original)
+	job.Check = first.Checks[0].Check
+	job = job.WithOutcomes(append(job.Outcomes, check.Outcome{Requirement: localDropsID, State: verdict.Held}))
+	for fixed, result := range map[bool]check.Result{true: generatedCheckResult(localDropsID), false: job} {
+		if changes := Changes(first, Build(runStartedAt(2), []check.Result{result})); slices.ContainsFunc(changes, func(c Change) bool { return c.Kind == Fix }) != fixed {
+			t.Errorf("want fixed to be %t: %+v", fixed, changes)
+		}
+	}
+}
+
+func TestAnEntryIsIntermittentIfAJobMayNotRepeatItsCases(t *testing.T) {
+	sampled := func(title string, right, wrong int) check.Result {
+		r := resultWithFailedCases(localDropsID, title, remoteAnswerOverUDP)
+		r.Outcomes[0].Observations[0].Observed.Results = []verdict.Tally{{Backend: "near", Count: right}, {Backend: "far", Count: wrong}}
+		return r
+	}
+	other := bug.Facts{When: "updated=true", From: "pod", To: "clusterIP", Observed: bug.Unbalanced}
+	for name, c := range map[string]struct {
+		results []check.Result
+		want    int
+	}{
+		"one small sample":                {[]check.Result{sampled("a", 1, 1)}, 1},
+		"small samples in two checks":     {[]check.Result{sampled("a", 1, 1), sampled("b", 1, 1)}, 0},
+		"a large sample":                  {[]check.Result{sampled("a", 15, 15)}, 0},
+		"a shrunk case of another kind":   {[]check.Result{shrunkFailure(other, remoteAnswerOverUDP)}, 1},
+		"a shrunk case like its original": {[]check.Result{shrunkFailure(remoteAnswerOverUDP, withSetting(remoteAnswerOverUDP, "highPort"))}, 0},
+	} {
+		if text, _ := mustUpdateBaseline(t, Build(Run{}, c.results), ""); strings.Count(text, "intermittent: true") != c.want {
+			t.Errorf("%s: want %d intermittent entries:\n%s", name, c.want, text)
+		}
+	}
+}
