@@ -46,20 +46,27 @@ var _ = ginkgo.Describe("a backend", func() {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			self, other, to := check.FromPod(pods[0]), pods[1], check.ServiceAddress(svc, kit.ExposedPort)
-			reached := func(from candidate.Client) bool { // one connection at a time, because connections routed back to the client pod may time out
+			reaches := func(from candidate.Client, pod candidate.Pod) bool { // one connection at a time, because connections routed back to the client pod may time out
 				for range check.TrialsUntil(0.5) {
-					if net.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP})[0][0].Pod == other.PodName {
+					if net.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP})[0][0].Pod == pod.PodName {
 						return true
 					}
 				}
 				return false
 			}
 			net.Expect(ctx, "the Service is created", check.Case{From: client, To: to, Want: check.AnsweredBy(pods...)})
-			if !reached(client) {
-				check.LeaveUnjudged("", "no client on node %s reaches pod %s, because the proxy does not spread connections", net.Node(0), other.Name)
+			needReachable := func(pod candidate.Pod) {
+				if !reaches(client, pod) {
+					check.LeaveUnjudged("", "no client on node %s reaches pod %s, because the proxy does not spread connections", net.Node(0), pod.Name)
+				}
 			}
+			needReachable(other)
 			kit.OwnAddress(ctx, net, self, other) // positive control: the pod can reach the other pod directly
-			Expect(reached(self), check.As("connections from pod %s to its own Service at %s", pods[0].Name, to).
+			reached := reaches(self, other)
+			if !reached { // a proxy that keeps each client on one pod may have chosen the other endpoint for the control by chance
+				needReachable(pods[0])
+			}
+			Expect(reached, check.As("connections from pod %s to its own Service at %s", pods[0].Name, to).
 				Expected("some reach the other endpoint, %s", other.Name).Observed("none does")).To(BeTrue(), "whether any connection from pod %s to %s reached the other endpoint, %s", pods[0].Name, to, other.Name)
 		})
 })
