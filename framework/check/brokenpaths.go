@@ -99,13 +99,18 @@ func isAnsweredByPod(o candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod.Name != ""
 }
 
-// pathWorksPartly reports whether an external client got no response from an external or load balancer IP, although other
+// pathWorksPartly reports whether a request to a node port, external IP or load balancer IP got no response, although other
 // requests on the same path were answered. This happens when the path reaches the endpoints of only some nodes.
 func (n *Network) pathWorksPartly(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	works, _ := n.pathStatus(c)
-	return (p.destinationKind == spec.FeatureExternalIPs || p.destinationKind == spec.FeatureLoadBalancer) && p.client == "external" && len(n.plane.Nodes()) > 1 &&
-		!c.Want.Silent && len(outcomes) > 0 && !allOutcomesMatch(outcomes, isAnsweredByPod) && (works || slices.ContainsFunc(outcomes, isAnsweredByPod))
+	if p.destinationKind == "" || len(n.plane.Nodes()) < 2 || c.Want.Silent || len(outcomes) == 0 ||
+		allOutcomesMatch(outcomes, isAnsweredByPod) || !works && !slices.ContainsFunc(outcomes, isAnsweredByPod) {
+		return false
+	}
+	// On the other paths, earlier releases blamed the check's own requirement, so a known deviation may list the case there.
+	return p.client == "external" && p.destinationKind != spec.FeatureNodePort ||
+		!slices.ContainsFunc(requirementsBlamedFor(c), func(id spec.ID) bool { return KnownInAnyForm(id) || KnownBug(id, n.trafficFacts(c, outcomes)) })
 }
 
 // mayBeBrokenPath reports whether a broken path could explain the failure of a case: the path uses UDP or a destination other than a

@@ -238,6 +238,11 @@ func (r *running) addCheckFacts(o *Outcome) {
 			r.cp.journal.withClusterModel(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
 			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits a setting if any Service lacks it
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
+			// Any check can be the first to see a write that breaks an invariant, so the check's settings say nothing about that bug.
+			// They stay only for an entry that needs them, which earlier releases generated.
+			if len(c.Breaks) > 0 && !KnownBug(o.Requirement, *f) {
+				f.When = ""
+			}
 		}
 	}
 }

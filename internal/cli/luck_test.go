@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// These tests are about bugs that never change, but whose result once depended on chance or on the order of the checks.
+
+func violatedRequirements(r *report.Report) (ids []spec.ID) {
+	for _, c := range r.Checks {
+		for _, o := range c.Outcomes {
+			if o.State == verdict.Violated {
+				ids = append(ids, o.Requirement)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func TestAPathThatReachesSomeEndpointsFailsItsOwnRequirement(t *testing.T) {
+	t.Parallel()
+	failing := func(seed int, faults string) []spec.ID {
+		r, _ := runOnReference(t, "--parallel", "1", "--seed", fmt.Sprint(seed), "--fault", faults, "--focus", "proxy-captures-protocol: may*")
+		return violatedRequirements(r)
+	}
+	for seed := 1; seed <= 6; seed++ {
+		if got := failing(seed, "outside-far-node-port"); !slices.Equal(got, []spec.ID{spec.ProxyNodePortReachable}) {
+			t.Errorf("seed %d: the check fails %v", seed, got)
+		}
+	}
+	if got := failing(1, "outside-far-node-port,protocol-ignored"); !slices.Contains(got, spec.ProxyCapturesProtocol) {
+		t.Errorf("with a second bug, the check fails only %v", got)
+	}
+}
+
+// runWithEntries runs the selected checks with a fault and an expectations file that has the given entries.
+func runWithEntries(t *testing.T, seed int, fault string, focus []string, entries ...string) (output string, exitCode int) {
+	t.Helper()
+	dir, text := t.TempDir(), "format: 2\nextends: built-in\ndeviations:\n"
+	for _, entry := range entries {
+		text += "- {reason: known, " + entry + "}\n"
+	}
+	if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	arguments := []string{"run", "--parallel", "1", "--seed", fmt.Sprint(seed), "--fault", fault, "--expectations", "known.yaml"}
+	for _, pattern := range focus {
+		arguments = append(arguments, "--focus", pattern)
+	}
+	output, _, exitCode = runConformance(t, dir, arguments...)
+	return output, exitCode
+}
+
+func TestAnEntryStillCoversABrokenPathUnderTheRequirementOfItsCheck(t *testing.T) {
+	t.Parallel()
+	for seed := 1; seed <= 6; seed++ {
+		out, code := runWithEntries(t, seed, "outside-far-node-port", []string{"proxy-captures-protocol: may*"},
+			"requirement: proxy-captures-protocol, to: nodePort, observed: no-answer",
+			"requirement: proxy-nodeport-reachable, when: {servingEndpoints: one}, observed: no-answer")
+		if code != 0 {
+			t.Errorf("seed %d: exit code %d:\n%s", seed, code, out)
+		}
+	}
+}
+
+func TestABrokenInvariantDoesNotTakeTheSettingsOfTheCheckThatSeesItFirst(t *testing.T) {
+	t.Parallel()
+	const fault, title = "health-check-from-lower-band", "proxy-loadbalancer-local: shows no node address*"
+	focus := []string{title, string(spec.AllocNodePortUpperBandFirst)}
+	r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--fault", fault, "--focus", focus[0], "--focus", focus[1])
+	var facts []bug.Facts
+	for _, c := range r.Checks {
+		for _, o := range c.Outcomes {
+			if c.Suite == string(spec.Proxy) && o.State == verdict.Violated {
+				facts = append(facts, o.Facts(false)...)
+			}
+		}
+	}
+	if !slices.Equal(facts, []bug.Facts{{Observed: bug.WrongValue}}) {
+		t.Errorf("facts: %+v", facts)
+	}
+	earlier := "requirement: alloc-node-port-upper-band-first, when: {externalTrafficPolicy: Local}, observed: wrong-value"
+	if out, code := runWithEntries(t, 1, fault, focus, earlier); code != 0 {
+		t.Errorf("with the entry of an earlier release, the exit code is %d:\n%s", code, out)
+	}
+}
+
+func TestABaselineCoversAClusterIPThatCannotBeReused(t *testing.T) {
+	t.Parallel()
+	out, code := runWithEntries(t, 1, "delete-keeps-address", []string{"proxy-dns-reverse: *"}, "requirement: alloc-delete-releases, observed: http-422, blocks: proxy-dns-reverse")
+	if code != 0 {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+}
+
+func TestAProxyThatKeepsEachClientOnOnePodStillReachesItsClusterIP(t *testing.T) {
+	t.Parallel()
+	for seed := range 12 {
+		r, _ := runOnReference(t, "--parallel", "1", "--seed", fmt.Sprint(seed+1), "--fault", "affinity-always", "--focus", "proxy-clusterip-reachable: lets a pod reach the other*")
+		if got := violatedRequirements(r); len(r.Checks) != 1 || len(got) > 0 {
+			t.Errorf("seed %d: %d checks fail %v", seed+1, len(r.Checks), got)
+		}
+	}
+}
