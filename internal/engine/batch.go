@@ -94,6 +94,7 @@ const maxPortAttempts = 3
 func (st *Stage) runWithPortRetries(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (findings []finding) {
 	ginkgo.GinkgoHelper()
 	for attempt := 0; attempt < maxPortAttempts && len(scenarios) > 0; attempt++ {
+		st.onLastPortAttempt = attempt == maxPortAttempts-1
 		batch := st.runBatch(ctx, scenarios, controlEveryState)
 		scenarios = nil
 		for _, m := range batch {

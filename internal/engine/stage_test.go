@@ -95,6 +95,7 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 		"only lost ports":         {body: portStealingBody(100, false), want: report.ExitUnknown},
 		"a leaked port":           {body: portStealingBody(1, true), faults: "delete-keeps-node-ports", want: report.ExitConformant},
 		"a leaked port and a bug": {body: portStealingBody(1, true), faults: "delete-keeps-node-ports no-affinity", want: report.ExitNonConformant},
+		"many leaked ports":       {body: portStealingBody(20, true), faults: "delete-keeps-node-ports", want: report.ExitConformant},
 		"only leaked ports":       {body: portStealingBody(100, true), faults: "delete-keeps-node-ports", want: report.ExitUnknown},
 	}
 	for faults, want := range map[string]int{

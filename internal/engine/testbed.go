@@ -28,7 +28,8 @@ type testbed struct {
 	omitsTopologyHints bool          // if set, scenarios use no topology hints
 	usedSlotCount      int           // the number of scenarios so far; a scenario's number (slot) selects its names and addresses
 	pickFreeNodePort   func(context.Context) int32
-	leakedPortCount    int
+	sawLeakedPort      bool // whether the server has refused a node port that no Service has
+	onLastPortAttempt  bool // whether a scenario that loses its node port now will not run again
 	sawLostAffinity    bool // whether a client has lost its session although nothing had changed
 	// sourcePorts holds the consecutive source ports assigned to probes with SamePort, keyed by client and destination.
 	sourcePorts     map[candidate.Probe]int
@@ -77,7 +78,7 @@ func (tb *testbed) prepareEnvironment(ctx context.Context, scenarios []scenario.
 		}
 		return addresses[source{client, family}]
 	}
-	tb.env.FreeNodePort = func() int32 { return tb.pickFreeNodePort(ctx) }
+	tb.env.FreeNodePort = func() int32 { return tb.grantedNodePort(ctx) }
 }
 
 // startBackends starts the backends that the scenarios use. They may come from the shared pool, unless they use the host network.
@@ -111,15 +112,26 @@ func (tb *testbed) applyState(ctx context.Context, p *scenario.Applier, index in
 	return len(rejected) == 0, lostNodePort
 }
 
-// toleratesLeakOf reports whether the server refuses a node port that no Service has, and the check should try another. It does so only a few
-// times, so that a server that refuses many ports ends the check with its own rejection.
+// toleratesLeakOf reports whether the server refuses a node port that no Service has, and the check should try another. In the last attempt it
+// does not, so that a server that refuses every port ends the check with its own rejection.
 func (tb *testbed) toleratesLeakOf(ctx context.Context, port int32) bool {
 	ginkgo.GinkgoHelper()
-	if tb.leakedPortCount == maxPortAttempts-1 || tb.net.GrantsNodePort(ctx, port) {
+	if tb.onLastPortAttempt || tb.net.GrantsNodePort(ctx, port) {
 		return false
 	}
-	tb.leakedPortCount++
+	tb.sawLeakedPort = true
 	return true
+}
+
+// grantedNodePort picks a free node port. No list shows leaked ports, so once it has met one, it asks the server about each pick.
+// It finds a port unless more than half of the free ones have leaked.
+func (tb *testbed) grantedNodePort(ctx context.Context) int32 {
+	ginkgo.GinkgoHelper()
+	port := tb.pickFreeNodePort(ctx)
+	for left := check.TrialsUntil(0.5); tb.sawLeakedPort && left > 0 && !tb.net.GrantsNodePort(ctx, port); left-- {
+		port = tb.pickFreeNodePort(ctx)
+	}
+	return port
 }
 
 // The source ports of generated probes lie below those that other checks set explicitly (kit.FirstChosenPort).
