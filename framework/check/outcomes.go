@@ -54,7 +54,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 		r.transient = true
 		return unknown("timed out after %s", r.declared.Timeout)
 	case report.State == types.SpecStatePanicked:
-		return unknown("the check itself panicked: %s (%s)", report.Failure.ForwardedPanic, location(report.Failure.Location))
+		return panicOutcome(&report.Failure)
 	case report.Failure.FailureNodeType != types.NodeTypeIt:
 		return unknown("cleaning up failed: %s", message)
 	case r.shortOfMemory != "":

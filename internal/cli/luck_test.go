@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/report"
@@ -110,5 +111,18 @@ func TestAProxyThatKeepsEachClientOnOnePodStillReachesItsClusterIP(t *testing.T)
 		if got := violatedRequirements(r); len(r.Checks) != 1 || len(got) > 0 {
 			t.Errorf("seed %d: %d checks fail %v", seed+1, len(r.Checks), got)
 		}
+	}
+}
+
+func TestABaselineCoversACheckThatPanicsOnTheResponseOfAKnownBug(t *testing.T) {
+	t.Parallel()
+	const entry = "requirement: api-spec-preserved, observed: wrong-value"
+	focus := []string{"proxy-externalname-stops-proxying: stops*"}
+	out, code := runWithEntries(t, 1, "patched-ports-by-number", focus, entry)
+	if code != report.ExitUnknown || !strings.Contains(out, "panicked") || strings.Contains(out, "runtime/panic.go") {
+		t.Errorf("without blocks, the exit code is %d:\n%s", code, out)
+	}
+	if out, code := runWithEntries(t, 1, "patched-ports-by-number", focus, entry+", blocks: proxy-externalname-stops-proxying"); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
