@@ -126,3 +126,15 @@ func TestABaselineCoversACheckThatPanicsOnTheResponseOfAKnownBug(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
+
+// The fault makes the load balancer controller add its finalizer, so a deleted Service keeps its node port for a while.
+func TestAScenarioFinishesIfItsDeletedServiceStillHoldsTheNodePort(t *testing.T) {
+	t.Parallel()
+	focus := []string{"proxy-nodeport-reachable: generated: update of spec.ports.nodePort"}
+	const entry = "requirement: api-loadbalancer-class-meaning"
+	for faults, want := range map[string]int{"balancer-class-dropped": report.ExitConformant, "balancer-class-dropped,outside-far-node-port": report.ExitNonConformant} {
+		if out, code := runWithEntries(t, 30101, faults, focus, entry); code != want {
+			t.Errorf("%s: exit code %d, want %d:\n%s", faults, code, want, out)
+		}
+	}
+}

@@ -103,7 +103,8 @@ func (tb *testbed) applyState(ctx context.Context, p *scenario.Applier, index in
 		return tb.net.NodePortsInUse(ctx)[port] || required && tb.toleratesLeakOf(ctx, port)
 	}
 	for id, err := range rejected {
-		if p.LostNodePort(id, isAllocated) {
+		// An optional state can lose its port in every attempt, to a deleted Service of its own that a finalizer keeps. It is then skipped.
+		if (required || !tb.onLastPortAttempt) && p.LostNodePort(id, isAllocated) {
 			lostNodePort = true
 		} else if required {
 			check.Abort("a setup request of the check was rejected: %v", err)
