@@ -104,13 +104,8 @@ func isAnsweredByPod(o candidate.Outcome) bool {
 func (n *Network) pathWorksPartly(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	works, _ := n.pathStatus(c)
-	if p.destinationKind == "" || len(n.plane.Nodes()) < 2 || c.Want.Silent || len(outcomes) == 0 ||
-		allOutcomesMatch(outcomes, isAnsweredByPod) || !works && !slices.ContainsFunc(outcomes, isAnsweredByPod) {
-		return false
-	}
-	// On the other paths, earlier releases blamed the check's own requirement, so a known deviation may list the case there.
-	return p.client == "external" && p.destinationKind != spec.FeatureNodePort ||
-		!slices.ContainsFunc(requirementsBlamedFor(c), func(id spec.ID) bool { return KnownInAnyForm(id) || KnownBug(id, n.trafficFacts(c, outcomes)) })
+	return p.destinationKind != "" && len(n.plane.Nodes()) > 1 && !c.Want.Silent && len(outcomes) > 0 &&
+		!allOutcomesMatch(outcomes, isAnsweredByPod) && (works || slices.ContainsFunc(outcomes, isAnsweredByPod))
 }
 
 // mayBeBrokenPath reports whether a broken path could explain the failure of a case: the path uses UDP or a destination other than a
@@ -214,7 +209,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 		n.notePathWorks(&cases[i], false)
 		own := withoutOtherFailures(unmet, seen, func(other int) bool { return other == len(failed) || blamed(failed[other]) == id })
 		table, lines, recorded := n.describeCases(what, bound/4, relapses, elementsAt(unmet, own), elementsAt(seen, own))
-		if len(pods) > 1 { // report the original case, because a user's known deviation may be written to match it
+		if len(pods) > 1 { // report the original case, whose settings may matter
 			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
 		}
 		recordFailureAndContinue(Finding{

@@ -83,7 +83,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		assertions(&recordingGomega{g, &last})
 	}, limit)
 	if n != nil && n.mayStopAtKnownFailure(within) {
-		w.Known = func() bool { return last != nil && onlyKnownFailures(gomegatext.Plain(unmet), last.toCase(what)) }
+		w.Known = func() bool { return last != nil && onlyKnownFailures(last.toCase(what)) }
 	}
 	givenUp, meter := retriedReadCount.Load(), meterMemory()
 	w.Extend = func(time.Duration) (more time.Duration) {

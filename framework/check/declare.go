@@ -287,7 +287,7 @@ func (d Declaration) declare(turn int, body any) {
 		switch {
 		case len(inTurn) > 1 || setup.Priorities != nil:
 			decorators = append(decorators, ginkgo.SpecPriority(setup.Priorities[full]-turn<<16))
-		case d.Traffic && slices.Contains(setup.ExpectedToFail, d.Name):
+		case d.Traffic && d.isExpectedToFail():
 			decorators = append(decorators, ginkgo.SpecPriority(2))
 		case d.long || d.Slow && setup.Slow:
 			decorators = append(decorators, ginkgo.SpecPriority(1))

@@ -88,7 +88,7 @@ func (d duplicate) finding() Finding {
 	}
 	c := verdict.Case{
 		Step: "the Services are written", Subject: d.value.String(), Expected: verdict.Observation{Text: "allocated once"},
-		Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", d.first, d.second)}, Facts: bug.Facts{Observed: bug.Duplicate},
+		Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", d.first, d.second)}, Facts: bug.Facts{Observed: bug.Duplicate, Invariant: true},
 	}
 	return Finding{Requirement: id, Message: gomegatext.Describe(c.Subject, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true}
 }
@@ -114,13 +114,12 @@ func (cp *ControlPlane) duplicateFindings() (findings []Finding) {
 }
 
 // duplicateBehind returns the finding to report in place of the cases that failed requirement id, if they all sent traffic to duplicate values.
-// A failure that the expectations list stays as it is.
 func (cp *ControlPlane) duplicateBehind(id spec.ID, cases []verdict.Case) (f Finding, found bool) {
 	duplicates := cp.invariants.seenDuplicates()
 	for i := range cases {
 		if c := &cases[i]; !c.Met {
 			k := slices.IndexFunc(duplicates, func(d duplicate) bool { return d.isDestinationOf(c) })
-			if k < 0 || KnownInAnyForm(id) || KnownBug(id, c.Facts) {
+			if k < 0 {
 				return f, false
 			}
 			f, found = duplicates[k].finding(), true

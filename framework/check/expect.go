@@ -14,7 +14,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // Case is one traffic test: a client, a destination, and the expected result.
@@ -44,8 +43,6 @@ type Case struct {
 	// If none of the Essential cases can run, the requirement is not tested. Decides, if set, is the requirement that the case tests instead of the check's.
 	Essential bool
 	Decides   spec.ID
-	// Circumstances are conditions of the test that no API object shows. Known deviations can match them. Their Go type is not a stable API.
-	Circumstances bug.Settings
 	// superseded, if set, reports between polls whether the destination has been replaced, which ends the wait without a result (ExpectAtPublished).
 	superseded func() bool
 }
@@ -102,7 +99,6 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
-	n.notePassedCases(s.cases, failed, outcomes, true)
 	var reassigned []int
 	if failed != nil {
 		reassigned = n.handleFailedCases(ctx, what, within, relapses, failed, outcomes)

@@ -23,6 +23,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 func TestDescribeSumsOutcomesUp(t *testing.T) {
@@ -707,7 +708,7 @@ var checkRuns = sync.OnceValue(func() map[string]checkRun {
 	formatter.ColorableStdOut = io.Discard
 	defer func() { formatter.ColorableStdOut = out; fakeCandidate.api.Close() }()
 	all := map[string]checkRun{}
-	Run(failureIgnoringT{}, Setup{Candidate: fakeCandidate, ExpectedToFail: []string{neverHoldsCheckName}, Sink: func(e Event) {
+	Run(failureIgnoringT{}, Setup{Candidate: fakeCandidate, KnownBugs: []bug.Known{{Check: neverHoldsCheckName, Listed: true}}, Sink: func(e Event) {
 		if e.Result != nil {
 			all[e.Check] = checkRun{e.Result, len(all), fakeCandidate.calls, fakeCandidate.virtualTime}
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -60,42 +59,16 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 	n.withModeledRoute(c, func(route *recap.Route) {
 		f = route.Facts
 		if len(wrong) > 0 {
-			classify := func(outcomes []candidate.Outcome) string {
-				return route.WrongResult(c.outcomePredicates(make([]candidate.Outcome, len(outcomes))), outcomes)
-			}
-			f = withKnownResult(f, classify(withoutIncidentalLosses(c, wrong)), classify(wrong))
+			wrong = withoutIncidentalLosses(c, wrong)
+			f.Observed = route.WrongResult(c.outcomePredicates(make([]candidate.Outcome, len(wrong))), wrong)
 		}
 	})
 	return f
 }
 
-// notePassedCases records which kinds of case passed, so that known deviations generated from this run do not match those kinds. The parameter
-// failed is nil if the assertion passed, and otherwise holds all the cases as last sent. confirmed is false if the cases were sent only once.
-func (n *Network) notePassedCases(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
-	var buffer []candidate.Outcome
-	for i, seen := range outcomes {
-		c := &cases[i]
-		if len(seen) == 0 || failed != nil && !failed[i].Want.Met(seen) || !c.Want.Met(seen) {
-			continue
-		}
-		var pass bug.Pass
-		buffer = append(buffer[:0], seen...)
-		n.withModeledRoute(c, func(route *recap.Route) { pass = route.Pass(c.outcomePredicates(buffer), seen) })
-		pass.Unconfirmed = !confirmed
-		note(func(l *ledger) { l.passedCases = append(l.passedCases, pass) })
-	}
-}
-
 func (n *Network) withModeledRoute(c *Case, f func(*recap.Route)) {
 	from, to := n.clientOf(c), n.destinationOf(c)
-	node := slices.IndexFunc(n.plane.Nodes(), func(node candidate.Node) bool { return node.Name == cmp.Or(to.Node, from.Node) })
-	n.journal.withClusterModel(func(cluster *recap.Cluster) {
-		route := cluster.Route(new(c.probe()), from, to)
-		route.When.Add(c.Circumstances)
-		route.When.Flag("afterFirstNode", node > 0)
-		route.When.Flag("afterSecondNode", node > 1)
-		f(route)
-	})
+	n.journal.withClusterModel(func(cluster *recap.Cluster) { f(cluster.Route(new(c.probe()), from, to)) })
 }
 
 // outcomePredicates lets failure analysis (package recap) ask whether c would pass if all requests had a given outcome. buffer has one slot per request.
@@ -120,7 +93,6 @@ func (n *Network) lookupsToReportCases(step string, within time.Duration, relaps
 		}
 		n.journal.withClusterModel(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
 		if !c.Met {
-			c.Line = formatSymptomLine(step, within, relapses, l.Name, string(l.Type), c.Expected.Text, c.Observed.Text)
 			c.Facts.Observed = cmp.Or(wrongResultByDNSStatus[answers[i].Said], bug.NoAnswer)
 			if l.Want.Absent && answers[i].Said == candidate.Found {
 				c.Facts.Observed = bug.Unexpected
@@ -239,8 +211,7 @@ func (r *running) addCheckFacts(o *Outcome) {
 			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits a setting if any Service lacks it
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 			// Any check can be the first to see a write that breaks an invariant, so the check's settings say nothing about that bug.
-			// They stay only for an entry that needs them, which earlier releases generated.
-			if len(c.Breaks) > 0 && !KnownBug(o.Requirement, *f) {
+			if len(c.Breaks) > 0 {
 				f.When = ""
 			}
 		}

@@ -55,19 +55,11 @@ func NeedClaimed(ids ...spec.ID) {
 	}
 }
 
-// KnownToBreak reports whether the known deviations (expected failures) list requirement id for the running check. Such a failure needs no diagnosis.
-func KnownToBreak(id spec.ID) bool {
-	return current != nil && slices.ContainsFunc(setup.KnownDeviations[id], func(glob string) bool {
-		return spec.MatchesCheck(spec.Glob(glob), current.declared.Name)
-	})
-}
-
 // mayStopAtKnownFailure reports whether a wait may end early: the check must be known to fail its only requirement, be past setup, and use the default limit.
 func (n *Network) mayStopAtKnownFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
-		known := KnownToBreak(d.Requirements[0]) || slices.Contains(setup.ExpectedToFail, d.Name) && n.description.Has(spec.KubeProxy)
-		expected = known && limit == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged)
+		expected = d.isExpectedToFail() && limit == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged)
 	})
 	return expected
 }
@@ -106,7 +98,6 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	if n.failedOnUnservedPath(ctx, s.cases, outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
-	n.notePassedCases(s.cases, failed, outcomes, true)
 	if failed != nil {
 		n.PodsLive(ctx)
 		n.noteUnrecordedFailure()
@@ -128,7 +119,6 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	}
 	silent, _ := p.sendPrechecks(ctx, indexesUpTo(len(s.cases)))
 	outcomes := n.sendProbesWithoutOutcomes(ctx, silent, p.probes)
-	n.notePassedCases(s.cases, nil, outcomes, false)
 	return n.observations(what, wait.Result{}, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 var _ = ginkgo.Describe("Await", func() {
@@ -36,8 +37,8 @@ var _ = ginkgo.Describe("Await", func() {
 	declareCheck("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
 		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
-		setup.KnownDeviations = map[spec.ID][]string{spec.ProxyClusterIPReachable: {"*"}}
-		defer func() { setup.KnownDeviations = nil }()
+		defer func(before []bug.Known) { setup.KnownBugs = before }(setup.KnownBugs)
+		setup.KnownBugs = []bug.Known{{Bug: bug.Bug{Requirement: spec.ProxyClusterIPReachable}}}
 		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
 		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
 		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeTrue())

@@ -1,8 +1,6 @@
 package check
 
 import (
-	"slices"
-
 	"github.com/onsi/ginkgo/v2"
 )
 
@@ -15,7 +13,7 @@ func (cp *ControlPlane) keep() bool {
 	if !setup.KeepFailed || current == nil || !ginkgo.CurrentSpecReport().Failed() || ended() || cp.exclusive {
 		return false
 	}
-	if current.unknown != "" || current.disturbed != "" || slices.ContainsFunc(current.declared.Requirements, KnownToBreak) {
+	if current.unknown != "" || current.disturbed != "" || current.declared.isExpectedToFail() {
 		return false
 	}
 	for _, namespace := range cp.spaces {

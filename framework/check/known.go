@@ -8,45 +8,28 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-func anyKnownBug(is func(bug.Known) bool) bool {
+// Known deviations may shorten a check's waits and its search for the cause of a failure. They never change which failed cases it records.
+
+// KnownBug reports whether a known deviation accepts the failure of requirement id that f describes. The type of f is not a stable API.
+func KnownBug(id spec.ID, f bug.Facts) bool {
 	return current != nil && slices.ContainsFunc(setup.KnownBugs, func(k bug.Known) bool {
-		return is(k) && spec.MatchesCheck(spec.Glob(k.Check), current.declared.Name)
+		return k.Accepts(&bug.Case{Facts: f, Check: current.declared.Name, Requirement: id})
 	})
 }
 
-// KnownBug reports whether a known deviation covers the failure of requirement id that f describes. The type of f is not a stable API.
-func KnownBug(id spec.ID, f bug.Facts) bool {
-	return anyKnownBug(func(k bug.Known) bool { return k.Typed() && (k.Own || k.Names(id)) && k.Covers(id, f) })
+// KnownToBreak reports whether a known deviation expects the running check to fail requirement id.
+func KnownToBreak(id spec.ID) bool {
+	return current != nil && slices.ContainsFunc(setup.KnownBugs, func(k bug.Known) bool { return k.Names(id) && k.AppliesTo(current.declared.Name) })
 }
 
-// withKnownResult completes the facts of a case that is wrong in several ways. It takes the first of the results that a known deviation
-// describes, or else the first, because a baseline may list the case under any of them.
-func withKnownResult(f bug.Facts, results ...string) bug.Facts {
-	for _, f.Observed = range results {
-		if anyKnownBug(func(k bug.Known) bool { return k.Typed() && k.Matches(f) }) {
-			return f
-		}
-	}
-	f.Observed = results[0]
-	return f
+// isExpectedToFail reports whether a known deviation expects the check to fail.
+func (d *Declaration) isExpectedToFail() bool {
+	return slices.ContainsFunc(setup.KnownBugs, func(k bug.Known) bool { return k.ExpectedIn(d.Name, d.Requirements) })
 }
 
-// KnownInAnyForm reports whether requirement id has a known deviation without a bug.Pattern, so that any kind of failure may match that deviation.
-func KnownInAnyForm(id spec.ID) bool {
-	return setup.KnownBugs == nil && KnownToBreak(id) || anyKnownBug(func(k bug.Known) bool { return !k.Typed() && k.Requirement == id })
-}
-
-// Known reports whether this failed case matches a known deviation from requirement id.
-func (o *Observation) Known(id spec.ID) bool {
-	return KnownBug(id, o.Case.Facts) || KnownInAnyForm(id) && matchesKnownSymptom([]string{o.Case.Line})
-}
-
-// onlyKnownFailures reports whether every failed case matches a known deviation of the running check, so that the wait can end
-// early. message is the failure message, which is matched against deviations that have a `symptom` regexp.
-func onlyKnownFailures(message string, cases ...verdict.Case) bool {
+// onlyKnownFailures reports whether known deviations accept every failed case of the running assertion, so that its wait can end early.
+func onlyKnownFailures(cases ...verdict.Case) bool {
 	o := Outcome{Observations: cases}
 	current.addCheckFacts(&o)
-	return matchesKnownSymptom(symptomLines(message, cases)) || !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
-		return !KnownBug(current.declared.Requirements[0], f)
-	})
+	return !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool { return !KnownBug(current.declared.Requirements[0], f) })
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -42,8 +41,7 @@ type ledger struct {
 	// findings are failures after which the check went on.
 	findings []Finding
 	// cases are the cases of the failed assertion that ended the check.
-	cases       []verdict.Case
-	passedCases []bug.Pass
+	cases []verdict.Case
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
 	// converged is set once the controllers have done something that the check waited for.
@@ -145,19 +143,9 @@ func Probing(id spec.ID, assertions func()) {
 	ginkgo.GinkgoHelper()
 	if err := gomega.InterceptGomegaFailure(assertions); err != nil {
 		f := Finding{Requirement: id, Message: gomegatext.Plain(err.Error())}
-		note(func(l *ledger) { f.Observations, l.cases = current.markReassigned(id, l.cases), nil })
+		note(func(l *ledger) { f.Observations, l.cases = l.cases, nil })
 		recordFailureAndContinue(f)
 	}
-}
-
-// markReassigned is for failed cases blamed on id instead of the requirements under test. It saves the latter in Formerly, as earlier releases blamed them.
-func (r *running) markReassigned(id spec.ID, cases []verdict.Case) []verdict.Case {
-	for i := range cases {
-		if !cases[i].Met && !slices.Contains(r.requirementsUnderTest(), id) {
-			cases[i].Formerly = r.requirementsUnderTest()
-		}
-	}
-	return cases
 }
 
 // Shown marks the given requirements as passed, for when assertions made elsewhere in the check have proven them too.

@@ -194,7 +194,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		return more
 	}}
 	if n.mayStopAtKnownFailure(bound) {
-		w.Known = func() bool { return onlyKnownFailures("", n.lookupsToReportCases(what, within, 0, lookups, got)...) }
+		w.Known = func() bool { return onlyKnownFailures(n.lookupsToReportCases(what, within, 0, lookups, got)...) }
 	}
 	r := n.waitUntil(ctx, w, func() bool { return ask(1) })
 	n.verifyDNSWorks(ctx, lookups, got)

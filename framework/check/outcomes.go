@@ -71,7 +71,6 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 func (r *running) record(report *ginkgo.SpecReport) {
 	end := r.blameDuplicates(r.finalOutcome(report))
 	outcomes := r.failedOutcomes(end)
-	r.result.Passed = bug.PassesOf(r.passedCases...)
 	if len(outcomes) > 0 {
 		r.noteFailureSettings(outcomes)
 		r.result.Failure = r.buildFailure(outcomes, end, location(report.Failure.Location))
@@ -95,24 +94,20 @@ func (r *running) record(report *ginkgo.SpecReport) {
 // first. Failures that were recorded earlier (r.findings) are included regardless of how the check ended.
 func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 	add := func(id spec.ID, message string, cases []verdict.Case, incidental, setUp bool) {
-		lines := symptomLines(message, cases)
 		if setUp {
-			message = setUpFailurePrefix + "\n" + message
-			for i := range lines {
-				lines[i] = setUpFailurePrefix + " " + lines[i]
-			}
+			message = "the set-up failed, before the change that the check is about\n" + message
 		}
 		if i := slices.IndexFunc(all, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
-			all[i].Cases, all[i].Observations = append(all[i].Cases, lines...), slices.Concat(all[i].Observations, cases)
+			all[i].Observations = slices.Concat(all[i].Observations, cases)
 		} else if setup.unclaimed(id) == "" {
 			incidental = incidental || !slices.Contains(r.declared.Requirements, id)
-			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Cases: lines, Incidental: incidental, SetUp: setUp})
+			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Incidental: incidental, SetUp: setUp})
 		}
 	}
 	if setUpID := r.setUpRequirementToBlame(r.requirementsUnderTest()); end.State == verdict.Violated && setUpID != "" {
 		add(setUpID, end.Evidence, markUnreachable(r.cases), false, true)
 	} else if other := r.otherBehaviorToBlame(); end.State == verdict.Violated && other != "" {
-		add(other, end.Evidence, r.markReassigned(other, r.cases), false, false)
+		add(other, end.Evidence, r.cases, false, false)
 	} else if end.State == verdict.Violated {
 		for _, id := range r.requirementsUnderTest() {
 			add(id, end.Evidence, r.cases, false, false)
@@ -131,7 +126,7 @@ func (r *running) otherBehaviorToBlame() spec.ID {
 	id := failed[0].Evident()
 	if spec.BehaviorOf(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return spec.BehaviorOf(f.Evident()) != spec.BehaviorOf(id) }) ||
 		slices.ContainsFunc(r.requirementsUnderTest(), func(own spec.ID) bool {
-			return spec.BehaviorOf(own) == "" || spec.BehaviorOf(own) == spec.BehaviorOf(id) || bug.Level(own) != bug.Level(id) || KnownToBreak(own)
+			return spec.BehaviorOf(own) == "" || spec.BehaviorOf(own) == spec.BehaviorOf(id) || bug.Level(own) != bug.Level(id)
 		}) {
 		return ""
 	}

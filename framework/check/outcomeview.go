@@ -11,12 +11,38 @@ import (
 // Outcome is what one run of a check has shown about one requirement. Its Go type is not a stable API.
 type Outcome = verdict.Outcome
 
-// Recorded returns an outcome for each requirement. If Outcomes is empty (all passed, or the report is old), they are derived from the other fields.
+// Recorded returns an outcome for each requirement. If Outcomes is empty, as for a plain pass, they are derived from the other fields.
 func (r *Result) Recorded() []Outcome {
 	if len(r.Outcomes) > 0 {
 		return r.Outcomes
 	}
-	return r.impliedOutcomes()
+	var all []Outcome
+	for i, id := range r.Requirements {
+		if slices.Contains(r.Requirements[:i], id) {
+			continue
+		}
+		o := Outcome{Requirement: id, State: verdict.Inconclusive, Evidence: r.Reason, TestedBy: r.JudgedBy}
+		switch on, f, gap := r.VerdictOn(id), r.Failure, r.Gap(id); {
+		case on == Conformant:
+			o.State = verdict.Held
+		case on == NotApplicable:
+			o.State = verdict.Inapplicable
+		case on == NotJudged:
+			o.State = verdict.LeftOut
+			if gap != nil {
+				o.Evidence, o.TestedBy = gap.Reason, gap.TestedBy
+			}
+		case on == NonConformant:
+			o.State = verdict.Violated
+			if f != nil {
+				o.Evidence, o.Incidental, o.SetUp = f.Message, f.Diagnosed, f.SetUp && slices.Index(f.Violated, id) == 0
+			}
+		case f != nil:
+			o.State = verdict.NotReached
+		}
+		all = append(all, o)
+	}
+	return all
 }
 
 // Interrupted reports whether the run ended before the check did.

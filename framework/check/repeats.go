@@ -50,7 +50,7 @@ func (n *Network) earlyStopPredicate(ctx context.Context, what string, within ti
 			return !slices.ContainsFunc(unmet, func(i int) bool { return !is(sent[i]) })
 		}
 		switch {
-		case deviates && onlyKnownFailures("", n.toReportCases(what, within, 0, sent, outcomes)...):
+		case deviates && onlyKnownFailures(n.toReportCases(what, within, 0, sent, outcomes)...):
 			return true
 		case every(repeats):
 			Record("shorter wait", "%s: what is unmet has already failed in this run", what)

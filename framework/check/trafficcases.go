@@ -34,7 +34,6 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 			all[i].Facts = n.trafficFacts(&cases[i], nil)
 		}
 	}
-	addSymptomLines(all, within, relapses, failed, wrong)
 	return all
 }
 

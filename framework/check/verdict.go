@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -52,8 +53,8 @@ type Result struct {
 	// are not a stable API.
 	Attempts []verdict.Attempt `json:"attempts,omitempty"`
 	Outage   *verdict.Outage   `json:"outage,omitempty"`
-	// Passed has the kinds of traffic case that passed. Its Go type is not a stable API.
-	Passed bug.Passes `json:"passed,omitzero"`
+	// Passed is only in stored reports.
+	Passed json.RawMessage `json:"passed,omitempty"`
 	// Uses are optional features that the check used and none of its requirements is about.
 	Uses []string `json:"uses,omitempty"`
 	// Untested are those of the requirements that the check did not test, although it tested others.
@@ -244,17 +245,9 @@ type Setup struct {
 	Again []string
 	// Round counts how often the workers were restarted. It keeps the namespaces of each round apart.
 	Round int
-	// ExpectedToFail are names of checks. Those of them that send traffic begin before all others, with what stands in
-	// the same container. They wait in vain, which takes as long as a demand may take to hold.
-	ExpectedToFail []string
 	// Priorities, by DisplayName, replace the default order of the checks. The highest starts first.
 	Priorities map[string]int
-	// KnownDeviations has, for each requirement that the implementation is known to break, globs on the names of the
-	// checks that may show it.
-	KnownDeviations map[spec.ID][]string
-	// KnownSymptoms has the symptoms of those deviations, by their glob, or by their requirement if they have none.
-	KnownSymptoms map[string][]string
-	// KnownBugs describes the cases that the deviations cover. Its Go type is not a stable API.
+	// KnownBugs are the known deviations that are in force. Their Go type is not a stable API.
 	KnownBugs []bug.Known
 	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
 	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.

@@ -18,8 +18,6 @@ import (
 type Violation struct {
 	// Breaks lists the violated requirements, the most specific first. The violation is reported under a requirement of the highest level (MUST first).
 	Breaks []spec.ID
-	// Formerly lists further requirements under which earlier releases of the suite reported this violation.
-	Formerly []spec.ID
 	// Field is the wrong Service field, and Kind says how it is wrong, such as bug.Duplicate. An empty Kind means that the status code is wrong.
 	Field, Kind string
 	// Subject, Expected and Observed are the text of the failure message. An empty Observed defaults to a description of the response.
@@ -147,7 +145,7 @@ func (cp *ControlPlane) Report(v Violation) {
 // FailsRun reports whether v breaks a selected MUST requirement and is not a known deviation.
 func (cp *ControlPlane) FailsRun(v Violation) bool {
 	id := v.requirement()
-	if id == "" || !v.isSelected() || spec.Default().Get(id).Level != spec.Must || KnownInAnyForm(id) {
+	if id == "" || !v.isSelected() || spec.Default().Get(id).Level != spec.Must {
 		return false
 	}
 	facts := cp.findingForViolation(v).Observations[0].Facts
@@ -160,7 +158,7 @@ func (cp *ControlPlane) findingForViolation(v Violation) Finding {
 	request := wrong.toRecapRequest()
 	cp.journal.mu.Unlock()
 	c := verdict.Case{
-		Subject: v.Subject, Request: wrong.method + " " + wrong.target, Breaks: v.Breaks, Formerly: v.Formerly, Facts: request.Facts(v.Field),
+		Subject: v.Subject, Request: wrong.method + " " + wrong.target, Breaks: v.Breaks, Facts: request.Facts(v.Field),
 		Expected: verdict.Observation{Text: v.Expected}, Observed: verdict.Observation{Text: v.Observed},
 	}
 	f := Finding{Requirement: v.requirement(), Message: gomegatext.Describe(v.Subject, v.Expected, v.Observed)}
@@ -206,7 +204,7 @@ func (m *invariants) conclude() {
 		}
 		f := m.cp.findingForViolation(v)
 		facts := &f.Observations[0].Facts
-		facts.When, facts.Request = "", "" // cleared because they depend on which check sees the bug first
+		facts.When, facts.Request, facts.Invariant = "", "", true // cleared because they depend on which check sees the bug first
 		if _, again := setup.violated.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.isUndisturbed() {
 			setup.violated.Store(fmt.Sprint(f.Requirement, *facts), true)
 			recordFailureAndContinue(f)

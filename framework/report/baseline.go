@@ -3,7 +3,6 @@ package report
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -11,258 +10,358 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// extendsBuiltIn is the only value of Expectations.Extends.
-const extendsBuiltIn = "built-in"
-
-// failedInBaselineReason is the default reason of an entry in a generated expectations file.
-const failedInBaselineReason = "It failed in the baseline run."
-
-// Extend appends the built-in known deviations to e if its file has `extends: built-in`.
-func (e *Expectations) Extend(builtIn Expectations) {
-	if e.Extends != "" {
-		e.BuiltIn, e.Deviations = true, slices.Concat(e.Deviations, builtIn.Deviations) // if two entries cover a failure, the later one counts
-	}
+// BaselineOptions say which expectations file Baseline updates, and how. The zero value writes a new file.
+type BaselineOptions struct {
+	// Name and Text are the file's name and content.
+	Name string
+	Text []byte
+	// Prune removes the failures that did not occur although their cases ran again.
+	Prune bool
+	// Narrow also converts the entries that describe a bug by conditions.
+	Narrow bool
 }
 
-// Baseline returns an expectations file with an entry for each bug of the run that is not a built-in known deviation.
-func (r *Report) Baseline() ([]byte, error) {
-	text, _, err := r.UpdateBaseline("", nil)
-	return text, err
-}
-
-const emptyBaselineYAML = `# Known bugs, for --expectations. Replace each reason with a link to your issue.
-format: 2
-extends: built-in
-deviations: []
-`
-
-// UpdateBaseline adds the bugs of the run to an expectations file, which may be empty, and converts the entries in earlier formats. It
-// keeps the user's reasons and comments. The notes say what has changed, what no longer fails, and what no entry can cover.
-func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []string, err error) {
-	return r.updateBaseline(name, data, false)
-}
-
-// NarrowBaseline is like UpdateBaseline, but also narrows each expectations entry that covers a case that passed in this run.
-func (r *Report) NarrowBaseline(name string, data []byte) (text []byte, notes []string, err error) {
-	if r.format().NoPasses {
-		return nil, nil, errors.New("the report is from an earlier release and does not say which cases passed; repeat the run with this one")
-	}
-	return r.updateBaseline(name, data, true)
-}
-
-func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []byte, notes []string, err error) {
-	unknown := slices.DeleteFunc(r.outcomesIn(verdict.Inconclusive), func(f failure) bool { return f.check.Effect == "" && f.knownDeviation() == nil })
-	switch {
-	case r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0:
-		advice := "repeat it first"
-		if len(r.Parts) > 0 { // only a run on an existing cluster can be resumed
-			advice = "repeat its command with --resume first"
-		}
-		return nil, nil, errors.New("the run did not finish, so it may lack failures; " + advice)
-	case len(unknown) > 0 && len(r.failures())+len(r.passedRequirements()) == 0:
-		return nil, nil, fmt.Errorf("the run decided nothing; fix this and repeat it: %s", visible(oneLine(unknown[0].Evidence)))
-	case r.format().NoFacts:
-		return r.legacyBaseline(data)
-	}
-	file, err := openBaseline(name, data)
-	if err == nil {
-		err = file.MarkOwn(&r.Candidate)
-	}
+// Baseline returns an expectations file that lists the failures of the reports, with one entry for each bug. A failure that only some of the reports
+// have is intermittent. The reasons and comments of an existing file are kept. The notes say what has changed, and what no entry can accept.
+func Baseline(o BaselineOptions, reports ...*Report) (text []byte, notes []string, err error) {
+	file, err := openBaseline(o.Name, o.Text)
 	if err != nil {
 		return nil, nil, err
 	}
-	u := baselineUpdate{expectationMatcher: r.newMatcher(), file: file, narrowWideEntries: narrow, notes: file.Warnings}
-	u.baselineRun = file.Run
-	u.runToWrite = u.runToRecord()
-	u.findBugs()
-	u.attributeInconclusive(unknown)
-	u.rewriteEntries()
-	if r.format().NoPasses && len(u.bugs) > len(file.Deviations) {
-		u.addNote("the report is from an earlier release and does not say which cases passed; repeat the run for narrower entries")
+	u := &baselineUpdate{BaselineOptions: o, baselineFile: file}
+	for _, r := range reports {
+		if err := u.addReport(r); err != nil {
+			return nil, nil, err
+		}
 	}
-	text, reformatted, err := file.encode(u.entries)
-	if reformatted {
-		u.addNote("the layout or encoding of %s allows no edit in place, so it is reformatted", name)
+	if u.storedRun == nil && u.runs[0].Selection != nil && u.runs[0].Selection.Partial() && slices.ContainsFunc(u.entries, func(e *baselineEntry) bool {
+		return !e.needsConversion() && !e.Intermittent && !slices.ContainsFunc(e.deviations(), u.seen)
+	}) {
+		u.run = nil // a job that repeats the recorded run would call that entry fixed
 	}
-	if err == nil {
-		text = u.recordRun(text)
+	u.chooseEntriesToConvert()
+	for _, m := range u.runs {
+		m.baselineRun = u.run
+		u.listFailuresOf(m)
 	}
+	for _, m := range u.runs {
+		u.listBlockedChecksOf(m)
+	}
+	u.markIntermittent()
+	u.finishConversion()
+	u.reviewEntries()
+	text, err = file.encode()
 	return text, u.notes, err
 }
 
 type baselineUpdate struct {
-	*expectationMatcher
-	narrowWideEntries bool
-	file              *baselineFile
-	// runToWrite is the selection and seed to write to the updated file. It may be nil.
-	runToWrite *Experiment
-	// bugs[i] is the bug that entry i of the file describes, or zero if this run did not hit that bug. Newly found bugs follow the file's entries.
-	bugs    []bug.Bug
-	entries []baselineEntry
-	notes   []string
+	BaselineOptions
+	*baselineFile
+	// runs are the reports, with the verdicts that they have under the built-in known deviations alone.
+	runs  []*retester
+	notes []string
 }
 
-func (u *baselineUpdate) addNote(format string, args ...any) {
+func (u *baselineUpdate) note(format string, args ...any) {
 	if note := visible(fmt.Sprintf(format, args...)); !slices.Contains(u.notes, note) {
 		u.notes = append(u.notes, note)
 	}
 }
 
-func (u *baselineUpdate) findBugs() {
-	u.bugs = make([]bug.Bug, len(u.file.Deviations))
-	for i := range u.bugs {
-		if x := &u.file.Deviations[i]; x.Own && x.Typed() && len(u.outcomesCoveredBy(x)) > 0 {
-			u.bugs[i] = x.bug()
-		}
-	}
-	kept := slices.DeleteFunc(slices.Clone(u.file.Deviations), func(x Expectation) bool { return x.hasLegacyFormat() })
-	u.bugs = append(u.bugs, u.bugsCovering(u.uncoveredFailures(kept, u.file.Extends != ""))...)
+// seen reports whether the known deviation accepts a failure of some report.
+func (u *baselineUpdate) seen(x *Expectation) bool {
+	return slices.ContainsFunc(u.runs, func(m *retester) bool { return m.shows(x) })
 }
 
-// attributeInconclusive adds each inconclusive requirement to the Blocks list of the bug that most likely made a precondition of its check fail.
-func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
-	failures := u.failures()
-	for _, o := range unknown {
-		i := slices.IndexFunc(u.bugs, o.showsBug)
-		for _, related := range []func(f failure) bool{
-			func(f failure) bool {
-				return f.check == o.check || slices.Contains(o.check.BlockedBy[o.Requirement], f.Requirement)
-			},
-			func(f failure) bool { return f.Requirement == o.Requirement },
-			failure.rejectsValidWrite,
-			func(f failure) bool { return f.check.Suite == o.check.Suite },
-			func(f failure) bool { // both test the API server
-				return f.check.Suite != string(spec.Proxy) && o.check.Suite != string(spec.Proxy)
-			},
-		} {
-			if i < 0 {
-				i = slices.IndexFunc(u.bugs, func(b bug.Bug) bool {
-					return b.Typed() && slices.ContainsFunc(failures, func(f failure) bool { return related(f) && f.showsBug(b) })
-				})
-			}
-		}
-		switch {
-		case i < 0 || o.Reason != verdict.Precondition:
-			u.addNote("not covered: %s was inconclusive, and no bug explains it: %s", o.Requirement, oneLine(o.Evidence))
-		case !o.showsBug(u.bugs[i]):
-			u.bugs[i].Blocks = bug.SetOf(u.bugs[i].Blocks, bug.Set(o.Requirement))
-			u.addNote("check that %s is the reason why %s was inconclusive: %s", u.bugs[i].Requirement, o.Requirement, oneLine(o.Evidence))
-		}
+// place names an entry in a note.
+func (u *baselineUpdate) place(e *baselineEntry) string {
+	if e.Line == 0 {
+		return string(e.Requirement)
 	}
+	return fmt.Sprintf("%s:%d: %s", u.Name, e.Line, e.Requirement)
 }
 
-// rejectsValidWrite reports whether the API server rejected a Service that it must accept. That can break the setup of a check in any suite.
-func (f failure) rejectsValidWrite() bool {
-	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.Observed == bug.Status(http.StatusUnprocessableEntity) })
+func (u *baselineUpdate) addReport(r *Report) error {
+	if r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0 {
+		advice := "repeat it first"
+		if len(r.Parts) > 0 { // only a run on an existing cluster can be resumed
+			advice = "repeat its command with --resume first"
+		}
+		return errors.New("the run did not finish, so it may lack failures; " + advice)
+	}
+	if unknown := r.outcomesIn(verdict.Inconclusive); len(unknown) > 0 && len(r.failures())+len(r.passedRequirements()) == 0 {
+		return fmt.Errorf("the run decided nothing; fix this and repeat it: %s", visible(oneLine(unknown[0].Evidence)))
+	}
+	builtIn, err := Expectations{Extends: u.extends}.WithBuiltIn(&r.Candidate)
+	deviations := (&Run{Candidate: r.Candidate, Expectations: builtIn}).deviationsInForce()
+	m := r.recomputed(func(*CheckVerdict) []*Expectation { return deviations }).newRetester()
+	m.failures = notAcceptedBy(deviations, m.failures)
+	u.runs, u.run = append(u.runs, m), r.widenedRun(u.run)
+	return err
 }
 
-func (u *baselineUpdate) rewriteEntries() {
-	converted := 0
-	for i := range u.file.Deviations {
-		x, entry := &u.file.Deviations[i], u.file.entry(i)
-		covered := u.outcomesCoveredBy(x)
-		tested := len(covered) == 0 && u.ranChecksOf(x) && u.retestedCasesOf(x)
-		successors := u.replacementBugs(entry, covered, tested)
-		if x.expired(u.Started) {
-			u.addNote("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
-		}
-		width := u.breadthOf(x)
-		if width.isFarTooWide() && !u.narrowWideEntries {
-			u.addNote("may hide new bugs: %s matches %s of case that failed, and %d that passed; add --narrow to replace it", x.Requirement, counted(width.failedCount, "kind"), width.passedCount)
-		}
-		switch {
-		case u.narrowWideEntries && width.passedCount > 0:
-			if width.failures[0].knownDeviation() != nil {
-				u.addNote("known failures are not shrunk, so a run without --expectations may give simpler entries")
-			}
-			for k, b := range u.narrowerBugs(u.bugs[i], width.failures) {
-				u.addOrMergeEntry(entry.withBug(b, k == 0))
-				u.addNote("narrowed: %s: %s", b.Requirement, b.Describe())
-			}
-			continue
-		case len(successors) > 0:
-			converted++
-			for k, b := range successors {
-				u.addOrMergeEntry(entry.withBug(b, k == 0))
-			}
-			continue
-		case u.bugs[i].Typed() && u.bugs[i] != x.bug():
-			entry = entry.withBug(u.bugs[i], true)
-		case len(covered) > 0:
-		case x.excludes(&u.Candidate) != "":
-			u.addNote("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
-		case tested && x.Intermittent && !x.hasLegacyFormat(): // one passing run does not show that an intermittent bug is fixed
-		case tested && u.bugIsFixed(x):
-			u.addNote("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
-		case tested && !u.passedIDs[x.Requirement]:
-			u.addNote("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
-		case tested:
-			u.addNote("not needed by this run, but not shown to be fixed: %s", x.Requirement)
-		default:
-			u.addNote("not tested by this run: %s", x.Requirement)
-		}
-		u.entries = append(u.entries, entry)
-	}
-	if converted > 0 {
-		u.addNote("converted from an earlier format: %d of %d entries", converted, len(u.file.Deviations))
-	}
-	alike := map[[2]string]int{}
-	for _, b := range u.bugs[len(u.file.Deviations):] {
-		key := [2]string{string(b.Requirement), string(b.Observed)}
-		alike[key]++
-		if alike[key] == bug.EntriesSuggestingChance && b.Field == "" {
-			u.addNote("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
-		}
-		entry := newBaselineEntry(b)
-		if u.exceedsRecordedRun() {
-			entry.markIntermittent()
-			u.addNote("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.runToWrite)
-		} else if b.Erratic || u.mayGoUnseen(b) {
-			entry.markIntermittent()
-		}
-		if b.Erratic {
-			u.addNote("intermittent: %s: %s; the settings do not explain which of these cases fail, so the entry covers them all", b.Requirement, b.Describe())
-		}
-		added := u.addOrMergeEntry(entry)
-		if added && u.file.existed {
-			u.addNote("added: %s: %s", b.Requirement, b.Describe())
+// chooseEntriesToConvert finds the entries that are to list the failures which they used to describe.
+func (u *baselineUpdate) chooseEntriesToConvert() {
+	for _, e := range u.entries {
+		e.converting = !e.Listed && (e.needsConversion() || slices.ContainsFunc(u.runs, func(m *retester) bool {
+			x := &e.Expectation
+			return x.excludes(&m.Candidate) == "" && m.shows(x) && (u.Narrow || x.hasGeneratedReason() || m.standsForSeveralBugs(x, nil))
+		}))
+		if e.converting {
+			e.described = e.Expectation
+			e.described.When = e.When.Defined()
+			e.Listed, e.Check, e.Pattern, e.textConditions, e.Intermittent, e.changed = true, "", bug.Pattern{}, textConditions{}, false, true
 		}
 	}
 }
 
-// replacementBugs returns the bugs to list in place of the old-format expectations entry e. It returns nil if e has the current format.
-func (u *baselineUpdate) replacementBugs(e baselineEntry, covered []failure, tested bool) (all []bug.Bug) {
-	if !e.hasLegacyFormat() {
-		return nil
+// entriesFor returns the entries that apply to the implementation of a run.
+func (u *baselineUpdate) entriesFor(m *retester) []*baselineEntry {
+	return slices.DeleteFunc(slices.Clone(u.entries), func(e *baselineEntry) bool { return e.excludes(&m.Candidate) != "" })
+}
+
+// listFailuresOf lists the failed cases of a run that no entry describes. A new failure joins the entry that has most of the same bug.
+func (u *baselineUpdate) listFailuresOf(m *retester) {
+	entries := u.entriesFor(m)
+	var described []*Expectation
+	var lines []*baselineLine
+	for _, e := range entries {
+		if lines = append(lines, e.lines...); !e.Listed {
+			described = append(described, &e.Expectation)
+		}
 	}
-	for _, b := range u.bugs {
-		if tested && e.isUnedited() && b.Names(e.Requirement) { // replace an unedited entry even if this run hit its bug in other checks
-			return []bug.Bug{b}
+	views := m.failureViews()
+	var bugs []reportedBug
+	linesByBug := map[reportedBug][]*baselineLine{}
+	for _, f := range notAcceptedBy(described, m.failures) {
+		for _, c := range f.failedCases() {
+			var l *baselineLine
+			lines, l = addCase(lines, &c)
+			l.seenIn = append(l.seenIn, m)
+			if l.entry == nil {
+				claimingEntry(entries, &c).adopt(l)
+			}
+			b := reportedBugOf(views, &c)
+			if linesByBug[b] == nil {
+				bugs = append(bugs, b)
+			}
+			if !slices.Contains(linesByBug[b], l) {
+				linesByBug[b] = append(linesByBug[b], l)
+			}
 		}
-		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.showsBug(b) }) {
-			all = append(all, b)
+	}
+	slices.SortStableFunc(bugs, func(a, b reportedBug) int { return a.position - b.position })
+	for _, b := range bugs {
+		home := commonestEntry(linesByBug[b])
+		if home == nil {
+			home = u.newEntry(b.requirement, b.description)
 		}
+		for _, l := range linesByBug[b] {
+			if l.entry == nil {
+				home.adopt(l)
+			}
+		}
+	}
+}
+
+// addCase returns the line that accepts a failed case. If there is none, it widens the line with the same wrong result of that check, or adds one.
+func addCase(lines []*baselineLine, c *bug.Case) ([]*baselineLine, *baselineLine) {
+	k := c.Listed()
+	for _, l := range lines {
+		if l.Check == k.Check && l.known().Accepts(c) {
+			return lines, l
+		}
+	}
+	for _, l := range lines {
+		if l.Check == k.Check && l.Requirement == k.Requirement && l.Observed == k.Observed && l.Field == k.Field {
+			l.Widen(k.Pattern)
+			l.changed = true
+			return lines, l
+		}
+	}
+	k.When = k.When.Defined()
+	l := &baselineLine{Expectation: Expectation{Requirement: k.Requirement, Pattern: k.Pattern, Check: k.Check, Own: true, Listed: true}, changed: true}
+	return append(lines, l), l
+}
+
+// listedFailures returns the known deviations that a baseline of this run alone would list.
+func (m *retester) listedFailures() (all []*Expectation) {
+	var lines []*baselineLine
+	for i := range m.failedCases {
+		lines, _ = addCase(lines, &m.failedCases[i])
+	}
+	for _, l := range lines {
+		all = append(all, &l.Expectation)
 	}
 	return all
 }
 
-// addOrMergeEntry appends e and returns true. If e can be merged with an entry for the same bug without losing user edits, it merges them and returns false.
-func (u *baselineUpdate) addOrMergeEntry(e baselineEntry) bool {
-	for i, other := range u.entries {
-		if other.bug() != e.bug() || other.Check != "" || other.excludes(&u.Candidate) != "" {
-			continue
-		}
-		if other.Expectation == e.Expectation || e.isUnedited() {
-			other.moveCommentsFrom(e.node)
-			return false
-		}
-		if other.isUnedited() {
-			e.moveCommentsFrom(other.node)
-			e.fileIndex = other.fileIndex
-			u.entries[i] = e
-			return false
+// claimingEntry returns the entry whose reason explains a newly listed case, or nil: the most specific of those being converted that described
+// the case, or else one that lists nothing yet.
+func claimingEntry(entries []*baselineEntry, c *bug.Case) (best *baselineEntry) {
+	specificity := func(e *baselineEntry) int { return len(e.described.Check) + len(e.described.Describe()) }
+	for _, e := range entries {
+		waiting := e.Listed && !e.converting && len(*e.Failures) == 0 && e.Requirement == c.Requirement
+		if (waiting || e.converting && !e.isDisposable() && e.described.known().Accepts(c)) && (best == nil || specificity(e) > specificity(best)) {
+			best = e
 		}
 	}
-	u.entries = append(u.entries, e)
-	return true
+	return best
+}
+
+// reportedBug identifies one of the failures that a report shows.
+type reportedBug struct {
+	position    int
+	requirement spec.ID
+	description string
+}
+
+// reportedBugOf returns the failure under which the report shows a case.
+func reportedBugOf(views []failureView, c *bug.Case) reportedBug {
+	covers := func(v failureView) bool { return v.bug.Typed() && v.bug.Covers(c.Requirement, c.Facts) }
+	names := func(v failureView) bool {
+		return v.Requirement.ID == c.Requirement || slices.Contains(v.Also, c.Requirement)
+	}
+	for _, belongs := range []func(failureView) bool{func(v failureView) bool { return covers(v) && names(v) }, covers, names} {
+		if i := slices.IndexFunc(views, belongs); i >= 0 {
+			return reportedBug{i, views[i].Requirement.ID, views[i].bug.Describe()}
+		}
+	}
+	return reportedBug{position: len(views), requirement: c.Requirement}
+}
+
+// commonestEntry returns the entry that has most of the lines, or nil if none is in an entry yet.
+func commonestEntry(lines []*baselineLine) (best *baselineEntry) {
+	counts := map[*baselineEntry]int{}
+	for _, l := range lines {
+		if l.entry == nil {
+			continue
+		}
+		if counts[l.entry]++; counts[l.entry] > counts[best] {
+			best = l.entry
+		}
+	}
+	return best
+}
+
+// listBlockedChecksOf adds each check whose set-up failed to the entry of the bug that most likely broke it.
+func (u *baselineUpdate) listBlockedChecksOf(m *retester) {
+	shown := slices.DeleteFunc(u.entriesFor(m), func(e *baselineEntry) bool { return !slices.ContainsFunc(e.deviations(), m.shows) })
+	for _, o := range m.outcomesIn(verdict.Inconclusive) {
+		id := spec.DefaultCheckNames().ID(o.check.Check)
+		switch {
+		case !isMust(o.Requirement), slices.ContainsFunc(shown, func(e *baselineEntry) bool { return e.blocks(o.check, o.Outcome) }):
+			continue
+		case len(shown) == 0 || o.Reason != verdict.Precondition:
+			u.note("not covered: %s was inconclusive, and no bug explains it: %s", id, oneLine(o.Evidence))
+			continue
+		}
+		closeness := func(e *baselineEntry) (n int) {
+			for _, x := range e.deviations() {
+				for rank, related := range []bool{
+					isAboutProxy(x.Requirement) == isAboutProxy(o.Requirement), x.Requirement == o.Requirement,
+					slices.Contains(o.check.BlockedBy[o.Requirement], x.Requirement), x.Check == id,
+				} {
+					if related {
+						n = max(n, rank+1)
+					}
+				}
+			}
+			return n
+		}
+		e := slices.MaxFunc(shown, func(a, b *baselineEntry) int { return closeness(a) - closeness(b) })
+		e.Blocks, e.changed = bug.SetOf(e.Blocks, bug.Set(id)), true
+		u.note("check that %s is the reason why %s was inconclusive: %s", u.place(e), id, oneLine(o.Evidence))
+	}
+}
+
+func isAboutProxy(id spec.ID) bool {
+	q := spec.Default().Get(id)
+	return q != nil && q.Area == spec.Proxy
+}
+
+// markIntermittent marks the failures that one run had and another did not, although it tried the same cases. It also marks a new failure
+// that the recorded run does not try, because no job with the baseline could show its fix.
+func (u *baselineUpdate) markIntermittent() {
+	for _, e := range u.entries {
+		for _, l := range e.lines {
+			if len(l.seenIn) == 0 || l.Intermittent || e.Intermittent {
+				continue
+			}
+			differs := slices.ContainsFunc(u.runs, func(m *retester) bool { return !slices.Contains(l.seenIn, m) && m.retestedCasesOf(&l.Expectation) })
+			beyond := l.node == nil && u.run != nil && !slices.ContainsFunc(l.seenIn, func(m *retester) bool { return u.run.includes(m.experiment()) })
+			if differs || beyond {
+				l.Intermittent, l.changed = true, true
+			}
+			if beyond {
+				u.note("the file's run (%s) does not include all of the failures, so it cannot show their fix; they are `intermittent`", u.run)
+			}
+		}
+	}
+}
+
+// finishConversion merges the converted entries that differed only in their conditions, and drops those that hold nothing of the user's.
+func (u *baselineUpdate) finishConversion() {
+	byReason, converted := map[Expectation]*baselineEntry{}, 0
+	u.entries = slices.DeleteFunc(u.entries, func(e *baselineEntry) bool {
+		if !e.converting {
+			return false
+		}
+		converted++
+		key := e.Expectation
+		key.Requirement, key.Line, key.Blocks = "", 0, ""
+		first := byReason[key]
+		if first == nil || e.hasGeneratedReason() {
+			byReason[key] = e
+			return e.isDisposable()
+		}
+		first.comments, first.Blocks = append(first.comments, e.comments...), bug.SetOf(first.Blocks, e.Blocks)
+		for _, l := range e.lines {
+			l.entry, first.lines = first, append(first.lines, l)
+		}
+		return true
+	})
+	if converted > 0 {
+		u.note("entries converted to lists of failures: %d", converted)
+	}
+}
+
+// reviewEntries notes what has changed and what no longer fails, and removes the latter if the user asked for that.
+func (u *baselineUpdate) reviewEntries() {
+	gone := func(x *Expectation) bool {
+		return !x.Intermittent && !u.seen(x) && slices.ContainsFunc(u.runs, func(m *retester) bool { return m.isGone(x) })
+	}
+	u.entries = slices.DeleteFunc(u.entries, func(e *baselineEntry) bool {
+		all, added := e.deviations(), 0
+		left := slices.DeleteFunc(slices.Clone(all), gone)
+		fixed := len(left) < len(all) && !slices.ContainsFunc(left, func(x *Expectation) bool { return !x.Intermittent || u.seen(x) })
+		for _, l := range e.lines {
+			if l.changed {
+				added++
+			}
+		}
+		if added > 0 && len(u.Text) > 0 && !e.converting {
+			u.note("%s: listed %s", u.place(e), counted(added, "new or changed failure"))
+		}
+		if e.expired(u.runs[0].Started) {
+			u.note("%s expired on %s; its failures count until you extend or remove it", u.place(e), e.Expires)
+		}
+		switch verb := map[bool]string{true: "removed", false: "add --prune to remove"}[u.Prune]; {
+		case len(all) == 0 && e.converting:
+			u.note("%s did not fail in the reports, so it lists no failures yet", u.place(e))
+		case fixed || len(all) == 0:
+			u.note("%s no longer fails (%s); %s it", u.place(e), oneLine(e.Reason), verb)
+			return u.Prune
+		case len(left) < len(all):
+			u.note("%s: %d of its %d failures did not occur; %s them", u.place(e), len(all)-len(left), len(all), verb)
+			if u.Prune {
+				e.lines, e.changed = slices.DeleteFunc(e.lines, func(l *baselineLine) bool { return gone(new(e.expectationFor(l.listed()))) }), true
+			}
+		case e.excludes(&u.runs[0].Candidate) != "":
+			u.note("%s does not apply: %s", u.place(e), e.excludes(&u.runs[0].Candidate))
+		case !slices.ContainsFunc(all, u.seen):
+			u.note("%s did not fail, but the reports do not show that it is fixed", u.place(e))
+		}
+		return false
+	})
 }

@@ -9,178 +9,212 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// baselineFile is an expectations file with its YAML nodes, which hold the user's comments.
+const emptyBaselineYAML = `# Known bugs, for --expectations. Replace each reason with a link to your issue.
+format: 2
+deviations: []
+`
+
+// baselineFile is an expectations file that is being updated, with its YAML nodes, which hold the user's comments.
 type baselineFile struct {
-	Expectations
-	originalText   []byte
-	existed        bool
-	document       yaml.Node
-	deviationsNode *yaml.Node
-	// originalEntries and entryNodes hold the entries as they were read, before any update.
-	originalEntries []Expectation
-	entryNodes      []*yaml.Node
+	entries []*baselineEntry
+	run     *Experiment
+	extends string
+
+	text       []byte
+	storedRun  *Experiment
+	document   yaml.Node
+	root, list *yaml.Node
 }
 
-func openBaseline(name string, data []byte) (f *baselineFile, err error) {
-	f = &baselineFile{originalText: data, existed: len(data) > 0}
+type baselineEntry struct {
+	fileEntry
+	lines []*baselineLine
+	// node is nil for a new entry. A changed entry is written anew, with the comments of its old fields above it.
+	node     *yaml.Node
+	comments []string
+	changed  bool
+	// described holds the conditions of an entry that is being converted to a list of failures.
+	converting bool
+	described  Expectation
+}
+
+// baselineLine is one of the failures that an entry lists.
+type baselineLine struct {
+	Expectation
+	entry   *baselineEntry
+	seenIn  []*retester
+	node    *yaml.Node
+	changed bool
+}
+
+func openBaseline(name string, data []byte) (*baselineFile, error) {
+	f := &baselineFile{text: data}
 	if root, err := yamlfile.Parse(name, data); err == nil && root == nil { // the file is empty or has only comments
-		f.originalText = bytes.TrimLeft(slices.Concat(data, []byte("\n"+emptyBaselineYAML)), "\n")
+		f.text = bytes.TrimLeft(slices.Concat(data, []byte("\n"+emptyBaselineYAML)), "\n")
 	}
-	if f.Expectations, err = parseExpectations(name, f.originalText); err != nil {
+	parsed, err := parseExpectations(name, f.text)
+	if err = cmp.Or(err, yaml.Unmarshal(f.text, &f.document)); err != nil {
 		return nil, err
 	}
-	if err := yaml.Unmarshal(f.originalText, &f.document); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	f.root, f.run, f.storedRun, f.extends = f.document.Content[0], parsed.Run, parsed.Run, parsed.Extends
+	_, f.list = yamlfile.Member(f.root, "deviations")
+	if f.list == nil {
+		f.list = &yaml.Node{}
+		f.root.Content = append(f.root.Content, yamlOf("deviations"), f.list)
 	}
-	root := cmp.Or(cmp.Or(f.document.Content...), &yaml.Node{})
-	_, f.deviationsNode = yamlfile.Member(root, "deviations")
-	if f.deviationsNode == nil {
-		f.deviationsNode = &yaml.Node{}
-		root.Content = append(root.Content, yamlStringNode("deviations"), f.deviationsNode)
-	}
-	if root.Kind != yaml.MappingNode || len(f.deviationsNode.Content) != len(f.Deviations) {
+	if len(f.list.Content) != len(parsed.Deviations) {
 		return nil, fmt.Errorf("%s: deviations must be a plain list to be updated", name)
 	}
-	f.originalEntries, f.entryNodes = slices.Clone(f.Deviations), f.deviationsNode.Content
+	for i, stored := range parsed.Deviations {
+		e := &baselineEntry{fileEntry: stored, node: f.list.Content[i]}
+		e.Own, e.Listed = true, e.Failures != nil
+		_, lines := yamlfile.Member(e.node, "failures")
+		for k, failure := range ptr.Deref(e.Failures, nil) {
+			if lines == nil || k >= len(lines.Content) {
+				return nil, fmt.Errorf("%s:%d: failures must be a plain list to be updated", name, e.Line)
+			}
+			l := &baselineLine{Expectation: e.expectationFor(&failure), entry: e, node: lines.Content[k]}
+			l.Intermittent = failure.Intermittent
+			e.lines = append(e.lines, l)
+		}
+		e.comments = commentsIn(e.node, lines)
+		f.entries = append(f.entries, e)
+	}
 	return f, nil
 }
 
-// encode returns the file's text with the given entries. It edits only the changed lines if it can, and otherwise sets reformatted.
-func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted bool, err error) {
-	var nodes []*yaml.Node
-	byPlace := map[int][]*yaml.Node{}
-	for _, e := range entries {
-		nodes, byPlace[e.fileIndex] = append(nodes, e.node), append(byPlace[e.fileIndex], e.node)
-	}
-	if slices.Equal(nodes, f.deviationsNode.Content) {
-		return f.originalText, false, nil
-	}
-	replaced := map[int][]*yaml.Node{}
-	for i := range f.deviationsNode.Content {
-		if !slices.Equal(byPlace[i], f.deviationsNode.Content[i:i+1]) {
-			replaced[i] = byPlace[i]
-		}
-	}
-	text = yamlfile.EditList(f.originalText, "deviations", replaced, byPlace[newEntryIndex])
-	if f.verifyParsesTo(text, entries) == nil {
-		return text, false, nil
-	}
-	f.deviationsNode.Kind, f.deviationsNode.Tag, f.deviationsNode.Style, f.deviationsNode.Value, f.deviationsNode.Content = yaml.SequenceNode, "", 0, "", nodes
-	if text, err = yamlfile.Encode(&f.document); err == nil {
-		err = f.verifyParsesTo(text, entries)
-	}
-	if err != nil {
-		return nil, false, fmt.Errorf("%w; if the file has YAML anchors, write their values out and try again", err)
-	}
-	return text, true, nil
-}
-
-// verifyParsesTo returns an error unless text parses to exactly these entries, in any order.
-func (f *baselineFile) verifyParsesTo(text []byte, entries []baselineEntry) error {
-	read, err := parseExpectations("the updated file", text)
-	if err != nil {
-		return err
-	}
-	var got, want []string
-	key := func(x Expectation) string {
-		x.Own, x.Reason = false, strings.TrimSpace(x.Reason)
-		return string(asJSON(x))
-	}
-	for _, x := range read.Deviations {
-		got = append(got, key(x))
-	}
-	for _, e := range entries {
-		if e.fileIndex != newEntryIndex && e.node == f.entryNodes[e.fileIndex] {
-			e.Expectation = f.originalEntries[e.fileIndex]
-		}
-		want = append(want, key(e.Expectation))
-	}
-	slices.Sort(got)
-	slices.Sort(want)
-	if !slices.Equal(got, want) || read.Extends != f.Extends {
-		return errors.New("the update would change the meaning of an entry")
-	}
-	return nil
-}
-
-// newEntryIndex is the baselineEntry.fileIndex of a new entry, which is appended to the file.
-const newEntryIndex = -1
-
-type baselineEntry struct {
-	Expectation
-	node *yaml.Node
-	// fileIndex is the index in the file of this entry, or of the entry that it replaces.
-	fileIndex int
-}
-
-func (f *baselineFile) entry(i int) baselineEntry {
-	return baselineEntry{f.Deviations[i], f.entryNodes[i], i}
-}
-
-func newBaselineEntry(b bug.Bug) baselineEntry {
-	node := &yaml.Node{Content: []*yaml.Node{yamlStringNode("reason"), yamlStringNode(failedInBaselineReason)}}
-	return baselineEntry{Expectation{Reason: failedInBaselineReason}, node, newEntryIndex}.withBug(b, false)
-}
-
-func (e *baselineEntry) markIntermittent() {
-	e.Intermittent = true
-	e.node.Content = append(e.node.Content, yamlStringNode("intermittent"), &yaml.Node{Kind: yaml.ScalarNode, Value: "true"})
-}
-
-// isUnedited reports whether the entry is still as it was generated: it has the default reason and no field that a user added.
-func (e baselineEntry) isUnedited() bool {
-	return (e.Reason == failedInBaselineReason || e.Reason == blockedInBaselineReason) && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
-}
-
-// withBug returns a copy of the entry that describes the bug b. It keeps the other fields, such as the reason.
-func (e baselineEntry) withBug(b bug.Bug, withComments bool) baselineEntry {
-	old, replaced := cmp.Or(e.node.Alias, e.node), []string{"also"}
-	if e.hasLegacyFormat() {
-		replaced = []string{"check", "symptom", "cases", "inconclusive", "intermittent"}
-		e.Check, e.Symptom, e.Cases, e.Inconclusive, e.Intermittent = "", "", nil, false, false
-	}
-	var document yaml.Node
-	_ = yaml.Unmarshal(asJSON(b), &document) // parse the JSON as YAML, which keeps the order of the fields
-	e.Requirement, e.Pattern, e.node = b.Requirement, b.Pattern, document.Content[0]
-	applyPlainYAMLStyle(e.node)
-	e.node.Style = 0
-	for pair := range slices.Chunk(e.node.Content, 2) {
-		replaced = append(replaced, pair[0].Value)
-	}
-	if withComments {
-		e.moveCommentsFrom(&yaml.Node{HeadComment: old.HeadComment, LineComment: old.LineComment, FootComment: old.FootComment})
-	}
-	for pair := range slices.Chunk(old.Content, 2) {
-		if !slices.Contains(replaced, strings.ToLower(pair[0].Value)) {
-			e.node.Content = append(e.node.Content, pair...)
-		} else if withComments {
-			e.moveCommentsFrom(pair...)
-		}
-	}
+func (f *baselineFile) newEntry(id spec.ID, symptom string) *baselineEntry {
+	e := &baselineEntry{changed: true}
+	e.Expectation = Expectation{Requirement: id, Reason: strings.TrimSuffix("Not triaged: "+symptom, ": "), Own: true, Listed: true}
+	f.entries = append(f.entries, e)
 	return e
 }
 
-// moveCommentsFrom adds the YAML comments of the given nodes, which are being removed, to the comment above the entry.
-func (e baselineEntry) moveCommentsFrom(nodes ...*yaml.Node) {
-	for _, n := range nodes {
-		for _, comment := range []string{n.HeadComment, n.LineComment, n.FootComment} {
-			e.node.HeadComment = strings.TrimSpace(e.node.HeadComment + "\n" + comment)
-		}
-		e.moveCommentsFrom(n.Content...)
+// adopt adds a line to the entry. It does nothing if e is nil.
+func (e *baselineEntry) adopt(l *baselineLine) {
+	if e != nil {
+		l.entry, l.Intermittent, e.lines = e, e.described.Intermittent, append(e.lines, l)
 	}
 }
 
-// applyPlainYAMLStyle converts nodes parsed from JSON to plain YAML style: no quotes, no brackets around one value, and long lists line by line.
-func applyPlainYAMLStyle(n *yaml.Node) {
-	width := 0
+// deviations returns what accepts the failures of the entry: its listed failures, or else the entry itself.
+func (e *baselineEntry) deviations() (all []*Expectation) {
+	if !e.Listed {
+		return []*Expectation{&e.Expectation}
+	}
+	for _, l := range e.lines {
+		all = append(all, new(e.expectationFor(l.listed())))
+	}
+	return all
+}
+
+// isDisposable reports whether the entry holds nothing that a user wrote.
+func (e *baselineEntry) isDisposable() bool {
+	return e.hasGeneratedReason() && len(e.comments) == 0 && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
+}
+
+func (l *baselineLine) listed() *listedFailure {
+	f := &listedFailure{Check: l.Check, Pattern: l.Pattern, Intermittent: l.Intermittent}
+	if l.Requirement != l.entry.Requirement {
+		f.Requirement = l.Requirement
+	}
+	return f
+}
+
+// encode returns the text of the file. That is the original if nothing has changed.
+func (f *baselineFile) encode() ([]byte, error) {
+	var nodes []*yaml.Node
+	for _, e := range f.entries {
+		nodes = append(nodes, e.toYAML())
+	}
+	sameRun := f.run == nil || ptr.Equal(f.run, f.storedRun)
+	if sameRun && slices.Equal(nodes, f.list.Content) {
+		return f.text, nil
+	}
+	f.list.Kind, f.list.Tag, f.list.Style, f.list.Value, f.list.Content = yaml.SequenceNode, "", 0, "", nodes
+	if _, stored := yamlfile.Member(f.root, "run"); !sameRun && stored != nil {
+		run := yamlOf(f.run)
+		run.LineComment = strings.Join(commentsIn(stored, nil), " ")
+		*stored = *run
+	} else if !sameRun {
+		f.root.Content = slices.Insert(f.root.Content, slices.Index(f.root.Content, f.list)-1, yamlOf("run"), yamlOf(f.run))
+	}
+	var text bytes.Buffer
+	encoder := yaml.NewEncoder(&text)
+	encoder.SetIndent(2)
+	encoder.CompactSeqIndent()
+	err := errors.Join(encoder.Encode(&f.document), encoder.Close())
+	if err == nil {
+		_, err = parseExpectations("the updated file", text.Bytes())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; if the file has YAML anchors, write their values out and try again", err)
+	}
+	return text.Bytes(), nil
+}
+
+func (e *baselineEntry) toYAML() *yaml.Node {
+	if !e.changed && !slices.ContainsFunc(e.lines, func(l *baselineLine) bool { return l.changed }) {
+		return e.node
+	}
+	x := e.Expectation
+	x.Own, x.Listed, x.Line, x.Check = false, false, 0, spec.DefaultCheckNames().ID(x.Check)
+	node := yamlOf(x)
+	node.Style, node.HeadComment = 0, strings.Join(e.comments, "\n")
+	if _, blocks := yamlfile.Member(node, "blocks"); blocks != nil {
+		blocks.Style = 0
+	}
+	if !e.Listed {
+		return node
+	}
+	slices.SortStableFunc(e.lines, func(a, b *baselineLine) int {
+		return cmp.Or(cmp.Compare(a.Check, b.Check), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Observed, b.Observed), cmp.Compare(a.Field, b.Field))
+	})
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	for _, l := range e.lines {
+		line := l.node
+		if l.changed {
+			line = yamlOf(l.listed())
+			line.HeadComment = strings.Join(commentsIn(l.node, nil), "\n")
+		}
+		list.Content = append(list.Content, line)
+	}
+	node.Content = append(node.Content, yamlOf("failures"), list)
+	return node
+}
+
+// commentsIn returns the comments of a node and of all nodes below it, but not of the items of the list except.
+func commentsIn(n, except *yaml.Node) (all []string) {
+	if n == nil {
+		return nil
+	}
+	all = []string{n.HeadComment, n.LineComment}
 	for _, child := range n.Content {
-		applyPlainYAMLStyle(child)
-		width += len(child.Value) + 2
+		if n != except {
+			all = append(all, commentsIn(child, except)...)
+		}
+	}
+	return slices.DeleteFunc(append(all, n.FootComment), func(comment string) bool { return comment == "" })
+}
+
+// yamlOf returns a value as YAML on one line, with its fields in the order of their declaration.
+func yamlOf(value any) *yaml.Node {
+	var document yaml.Node
+	_ = yaml.Unmarshal(asJSON(value), &document) // JSON is YAML
+	simplifyYAML(document.Content[0])
+	return document.Content[0]
+}
+
+// simplifyYAML removes the quotes that a node does not need, and the brackets around a single value.
+func simplifyYAML(n *yaml.Node) {
+	for _, child := range n.Content {
+		simplifyYAML(child)
 	}
 	switch {
 	case n.Kind == yaml.SequenceNode && len(n.Content) == 1:
@@ -188,15 +222,6 @@ func applyPlainYAMLStyle(n *yaml.Node) {
 	case n.Value == "true" || n.Value == "false" || n.Tag == "!!int":
 		n.Style, n.Tag = 0, ""
 	case n.Kind == yaml.ScalarNode:
-		*n = *yamlStringNode(n.Value)
-	case width > 110:
-		n.Style = 0
+		_ = n.Encode(n.Value) // a string always encodes
 	}
-}
-
-// yamlStringNode returns a YAML node for value. The value is quoted only if it would otherwise not be parsed as this string.
-func yamlStringNode(value string) *yaml.Node {
-	var n yaml.Node
-	_ = n.Encode(value) // a string always encodes
-	return &n
 }

@@ -7,13 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
-	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // A baseline is an expectations file (a list of accepted bugs) generated from a run. This file records that run, and compares later runs with it.
@@ -26,7 +23,18 @@ type BaselineRun struct {
 }
 
 // Digest returns a hash of the expectations. It does not depend on the comments or layout of their file.
-func (e *Expectations) Digest() string { return fmt.Sprintf("sha256:%x", sha256.Sum256(asJSON(e))) }
+func (e Expectations) Digest() string {
+	e.Deviations = withoutLines(e.Deviations)
+	return fmt.Sprintf("sha256:%x", sha256.Sum256(asJSON(e)))
+}
+
+func withoutLines(deviations []Expectation) []Expectation {
+	deviations = slices.Clone(deviations)
+	for i := range deviations {
+		deviations[i].Line = 0
+	}
+	return deviations
+}
 
 // BaselineWarning returns a warning if this run tests more than the run that its baseline was made from, and otherwise "".
 func (run *Run) BaselineWarning() string {
@@ -78,14 +86,7 @@ func (r *Report) SinceBaseline() (regressed, untried []spec.ID) {
 	if r.Selection == nil || r.Selection.Baseline == nil {
 		return nil, nil
 	}
-	failures := r.failures()
-	for i, f := range failures {
-		failures[i] = f.withoutCasesCoveredBy(f.check.Deviations())
-	}
-	failures = slices.DeleteFunc(failures, func(f failure) bool {
-		q := spec.Default().Get(f.Requirement)
-		return len(f.cases) == 0 || f.knownDeviation() != nil || q == nil || q.Level != spec.Must
-	})
+	failures := slices.DeleteFunc(r.failures(), func(f failure) bool { return f.knownDeviation() != nil || !isMust(f.Requirement) })
 	job := r.experiment()
 	return r.splitRegressions(failures, func(f failure) bool { return r.Selection.Baseline.triedCasesOf(f, job) })
 }
@@ -102,53 +103,22 @@ func (r *Report) regressionSummaryItems() (items []summaryItem) {
 	return items
 }
 
-// runToRecord returns the run to record in the updated expectations file, or nil. Repeating that run must reproduce every bug in the file.
-func (u *baselineUpdate) runToRecord() *Experiment {
-	own, recorded := u.experiment(), u.file.Run
-	if !u.ranWholeSelection() || own.validate() != nil {
+func isMust(id spec.ID) bool { q := spec.Default().Get(id); return q != nil && q.Level == spec.Must }
+
+// widenedRun returns the run to record in a baseline that had the given one, which may be nil, and now lists the failures of r too.
+func (r *Report) widenedRun(recorded *Experiment) *Experiment {
+	own := r.experiment()
+	switch {
+	case !r.ranWholeSelection() || r.Selection.ExploreSeconds > 0 || own.validate() != nil:
 		return recorded
-	}
-	if recorded == nil {
-		unseen := slices.ContainsFunc(u.file.Deviations, func(x Expectation) bool { return x.Own && !x.Intermittent && len(u.outcomesCoveredBy(&x)) == 0 })
-		if unseen && u.Selection.Partial() {
-			return nil
-		}
+	case recorded == nil || own.includes(*recorded):
 		return &own
 	}
 	withOwnSuites := *recorded
 	withOwnSuites.Suites, withOwnSuites.Catalogue = own.Suites, own.Catalogue
-	switch {
-	case own.includes(*recorded):
-		return &own
-	case withOwnSuites == own && !recorded.includes(own):
+	if withOwnSuites == own && !recorded.includes(own) {
 		own.Suites = bug.SetOf(own.Suites, recorded.Suites)
 		return &own
 	}
 	return recorded
-}
-
-// exceedsRecordedRun reports whether this run tested cases that u.runToWrite, the run to be recorded in the expectations file, does not test.
-func (u *baselineUpdate) exceedsRecordedRun() bool {
-	return u.runToWrite != nil && !u.runToWrite.includes(u.experiment())
-}
-
-// recordRun returns the text of the file with its run field set to u.runToWrite.
-func (u *baselineUpdate) recordRun(text []byte) []byte {
-	if u.runToWrite == nil || u.file.Run != nil && *u.file.Run == *u.runToWrite {
-		return text
-	}
-	var document yaml.Node
-	_ = yaml.Unmarshal(asJSON(u.runToWrite), &document) // parse the JSON as YAML, which keeps the order of the fields
-	applyPlainYAMLStyle(document.Content[0])
-	edited := yamlfile.SetMember(text, "run", document.Content[0], "deviations")
-	before, _ := parseExpectations("", text) // cannot fail: baselineFile.encode has already parsed this text
-	before.Run = u.runToWrite
-	if after, err := parseExpectations("", edited); err != nil || after.Digest() != before.Digest() {
-		u.addNote("the layout of the file allows no edit of its run; set it yourself: run: %s", asJSON(u.runToWrite))
-		return text
-	}
-	if u.file.existed {
-		u.addNote("recorded the run: %s", u.runToWrite)
-	}
-	return edited
 }

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -46,10 +45,10 @@ var settingsByBehavior = map[string][]serviceSetting{
 // behaviorGroups returns the verdict of each spec.Behavior (a group of requirements, such as traffic policies). A failed MUST outside the group also fails it
 // if the failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
-	v := r.computeVerdicts(r.catalogue())
+	v := r.computeVerdicts(r.catalogue(), verdict.Policy{})
 	failures := map[spec.ID][]check.Outcome{}
 	for i := range r.Checks {
-		for k, o := range r.outcomes(&r.Checks[i]) {
+		for k, o := range r.Checks[i].found().Recorded() {
 			if v.Outcomes[i][k].Verdict == verdict.Failed {
 				failures[o.Requirement] = append(failures[o.Requirement], o)
 			}
@@ -160,22 +159,4 @@ func (r *Report) unclaimedProfilesAndFeatures(g *verdict.Group) (names []string)
 		}
 	}
 	return union(names)
-}
-
-// BehaviorSoFar describes a behavior from the results of a run in progress. It returns "" if they do not test the behavior.
-//
-// Deprecated: Use [Build], and read the behaviors of its report.
-func BehaviorSoFar(run Run, results []check.Result, name string) string {
-	run.Planned = len(results)
-	r := Build(run, slices.Clone(results))
-	for _, g := range r.behaviorGroups() {
-		switch {
-		case g.Name != name, g.Verdict == verdict.NotTested, g.Verdict == verdict.NotApplicable:
-		case g.Verdict == verdict.Passed, g.Verdict == verdict.InPart:
-			return fmt.Sprintf("%s: no failure so far", words.Say(name))
-		default:
-			return fmt.Sprintf("%s: %s", words.Say(name), words.Result(g.Verdict))
-		}
-	}
-	return ""
 }

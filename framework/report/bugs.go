@@ -27,7 +27,11 @@ func (r *Report) outcomesIn(states ...verdict.State) (all []failure) {
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].found().Recorded() {
 			if slices.Contains(states, o.State) {
-				all = append(all, failure{new(o), &r.Checks[i], i, o.Facts(false)})
+				f := failure{new(o), &r.Checks[i], i, o.Facts(false)}
+				if f.check.lacksFacts {
+					f.cases = []bug.Facts{{}}
+				}
+				all = append(all, f)
 			}
 		}
 	}
@@ -37,20 +41,33 @@ func (r *Report) outcomesIn(states ...verdict.State) (all []failure) {
 // knownDeviation returns the known deviation under which the report lists the failure, or nil.
 func (f failure) knownDeviation() *Expectation { return f.check.For(f.Requirement).KnownDeviation }
 
-func (f failure) withoutCasesCoveredBy(entries []*Expectation) failure {
-	f.cases = slices.Clone(f.cases)
-	for _, x := range entries {
-		d := x.deviation()
-		f.cases = slices.DeleteFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) })
+// failedCases returns those of f.cases that known deviations must accept.
+func (f failure) failedCases() []bug.Case {
+	if f.check.lacksFacts {
+		return []bug.Case{{Check: f.check.Check, Requirement: f.Requirement}}
 	}
-	return f
+	return slices.DeleteFunc(f.FailedCases(f.check.Check, f.check.Requirements), func(c bug.Case) bool { return !slices.Contains(f.cases, c.Facts) })
 }
 
-// showsBug reports whether a failed case of f matches b. If f is inconclusive rather than failed, it reports whether b blocks f's requirement.
-func (f failure) showsBug(b bug.Bug) bool {
-	if f.State != verdict.Violated {
-		return f.Reason == verdict.Precondition && b.Blocks.Has(string(f.Requirement))
+// notAcceptedBy returns the failures with a case that none of the known deviations accepts, reduced to those cases.
+func notAcceptedBy(deviations []*Expectation, failures []failure) (left []failure) {
+	for _, f := range failures {
+		cases := f.failedCases()
+		f.cases = nil
+		for i := range cases {
+			if lastAccepting(deviations, &cases[i]) == nil {
+				f.cases = append(f.cases, cases[i].Facts)
+			}
+		}
+		if len(f.cases) > 0 {
+			left = append(left, f)
+		}
 	}
+	return left
+}
+
+// showsBug reports whether a failed case of f matches b.
+func (f failure) showsBug(b bug.Bug) bool {
 	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
 }
 
@@ -76,37 +93,16 @@ func (r *Report) bugsOf(failures []failure) []bug.Bug {
 
 func toBugFailures(failures []failure) (all []bug.Failure) {
 	for _, f := range failures {
-		if len(f.cases) > 0 && f.State == verdict.Violated {
+		if len(f.cases) > 0 && !f.check.lacksFacts {
 			held := slices.DeleteFunc(f.Facts(true), func(c bug.Facts) bool { return c == bug.Facts{} })
-			failure := bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.checkIndex, Incidental: f.Incidental, Chance: map[string]bug.Chance{}}
-			for i := range f.Observations {
-				if c := &f.Observations[i]; !c.Met {
-					failure.Chance[c.Facts.Observed] = max(failure.Chance[c.Facts.Observed], chanceOf(c))
-				}
-			}
-			all = append(all, failure)
+			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.checkIndex, Incidental: f.Incidental})
 		}
 	}
 	return all
 }
 
-// chanceOf returns what a failed case shows about the role of chance in its wrong result.
-func chanceOf(c *verdict.Case) bug.Chance {
-	differs := slices.ContainsFunc(c.Observed.Results, func(t verdict.Tally) bool {
-		first := c.Observed.Results[0]
-		return map[string]bool{bug.NoAnswer: t.Backend != "", bug.WrongPort: t.Port != first.Port, bug.WrongSource: t.Source != first.Source}[c.Facts.Observed]
-	})
-	switch {
-	case c.Unstable:
-		return bug.AtTimes
-	case differs:
-		return bug.ForSomeProbes
-	}
-	return bug.Always
-}
-
 func (r *Report) unexpectedBugs() []bug.Bug {
-	return r.bugsOf(slices.DeleteFunc(r.failuresIfFactsRecorded(r.failures()), func(f failure) bool { return f.knownDeviation() != nil }))
+	return r.bugsOf(slices.DeleteFunc(r.failures(), func(f failure) bool { return f.knownDeviation() != nil }))
 }
 
 // indexOfCoveringBug returns the index of the bug that covers the first case in which check c failed requirement id, or -1.
@@ -117,23 +113,4 @@ func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 		}
 	}
 	return -1
-}
-
-// forResults returns a copy of the run with its expectations entries (accepted bugs) adjusted to the final results. If an entry's bug is fixed, the entry no
-// longer excuses the requirements that the bug left inconclusive. An old-format entry is widened to other checks that hit its bug.
-func (run Run) forResults(results []check.Result) Run {
-	r := &Report{Candidate: run.Candidate, Selection: run.Selection, Seed: run.Seed, NotRun: max(0, run.Planned-len(results))}
-	for _, result := range results {
-		r.Checks = append(r.Checks, CheckVerdict{Result: result})
-	}
-	entries, m := slices.Clone(run.Expectations.Deviations), r.newMatcher()
-	for i := range entries {
-		alone := entries[i]
-		alone.Blocks = ""
-		if entries[i].Blocks != "" && !run.Selection.ofShard() && m.bugIsFixed(&alone) {
-			entries[i] = alone
-		}
-	}
-	run.Expectations.Deviations = append(m.widenedLegacyEntries(&run), entries...)
-	return run
 }

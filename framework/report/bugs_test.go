@@ -1,10 +1,6 @@
 package report
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -17,8 +13,8 @@ import (
 
 func parseUserExpectations(t *testing.T, text string) Expectations {
 	t.Helper()
-	list, err := parseExpectations("known.yaml", []byte(text))
-	if err = errors.Join(err, list.MarkOwn(&candidate.Description{})); err != nil {
+	list, err := ParseExpectations("known.yaml", []byte(text))
+	if err != nil {
 		t.Fatal(err)
 	}
 	return list
@@ -28,7 +24,7 @@ func parseUserExpectations(t *testing.T, text string) Expectations {
 func resultWithFailedCases(id spec.ID, title string, cases ...bug.Facts) check.Result {
 	o := check.Outcome{Requirement: id, State: verdict.Held}
 	for _, f := range cases {
-		o.State, o.Evidence, o.Cases = verdict.Violated, title, []string{"reworded"}
+		o.State, o.Evidence = verdict.Violated, title
 		o.Observations = append(o.Observations, verdict.Case{Step: "reworded", Facts: f})
 	}
 	return check.Result{Suite: "proxy", Check: string(id) + ": " + title, Failure: &check.Failure{Message: title}}.WithOutcomes([]check.Outcome{o})
@@ -60,93 +56,20 @@ const remoteAnswerYAML = `deviations:
   reason: https://example.com/issues/123
 `
 
-const textBasedYAML = `# Our bugs.
-deviations:
-# Since 2.3.
-- check: "proxy-external-local-drops: a" # seen in CI
-  cases:
-  - {step: the Service is created, client: external, destination: node port UDP, expected: no answer (dropped), observed: answered}
-  intermittent: true
-  reason: https://example.com/issues/123 # planned
-  requirement: proxy-external-local-drops
-`
-
-func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
-	withSymptom := `deviations: [{requirement: proxy-external-local-drops, check: "*: a", symptom: "^after: the Service is created", reason: r}]`
-	for _, file := range []string{remoteAnswerYAML, textBasedYAML, withSymptom} {
-		for name, c := range map[string]struct {
-			later check.Result
-			want  int
-		}{
-			"a new check":                    {resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP), 0},
-			"a check of another requirement": {resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP), 0},
-			"another trigger":                {resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP, remoteAnswerOverTCP), 1},
-			"another result":                 {resultWithFailedCases(localDropsID, "b", noAnswerOverUDP), 1},
-		} {
-			if got := exitCodeWith(t, file, resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), c.later); got != c.want {
-				t.Errorf("%s exits %d under\n%s", name, got, file)
-			}
-		}
-		if got := exitCodeWith(t, file, resultWithFailedCases(localDropsID, "a", remoteAnswerOverTCP)); got != 1 && file != withSymptom {
-			t.Errorf("another bug in the same check exits %d under\n%s", got, file)
-		}
-	}
-	if got := exitCodeWith(t, remoteAnswerYAML, resultWithFailedCases(localDropsID, "a")); got != 0 {
-		t.Errorf("a selection without the bug exits %d", got)
-	}
-}
-
-func TestAnEntryInWordsCoversANewerGeneratedCheckOfItsRequirement(t *testing.T) {
-	generated := func(id spec.ID, f bug.Facts) check.Result {
-		r := resultWithFailedCases(id, "generated: newer", f)
-		r.Outcomes[0].Incidental, r.Failure.Diagnosed = true, true
-		return r
-	}
-	failed, wider := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), generated(localDropsID, remoteAnswerOverTCP)
-	for name, c := range map[string]struct{ got, want int }{
-		"a wider trigger":       {exitCodeWith(t, textBasedYAML, failed, wider), 0},
-		"another requirement":   {exitCodeWith(t, textBasedYAML, failed, generated(spec.ProxyNodePortReachable, noAnswerOverUDP)), 1},
-		"the old bug is fixed":  {exitCodeWith(t, textBasedYAML, resultWithFailedCases(localDropsID, "a"), wider), 1},
-		"the file is converted": {exitCodeWith(t, remoteAnswerYAML, failed, wider), 1},
+func TestAWrittenEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
+	for name, c := range map[string]struct {
+		later check.Result
+		want  int
+	}{
+		"a new check":                    {resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP), 0},
+		"a check of another requirement": {resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP), 0},
+		"another trigger":                {resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP, remoteAnswerOverTCP), 1},
+		"another result":                 {resultWithFailedCases(localDropsID, "b", noAnswerOverUDP), 1},
+		"a pass":                         {resultWithFailedCases(localDropsID, "b"), 0},
 	} {
-		if c.got != c.want {
-			t.Errorf("%s: exit code %d, want %d", name, c.got, c.want)
+		if got := exitCodeWith(t, remoteAnswerYAML, resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), c.later); got != c.want {
+			t.Errorf("%s exits %d", name, got)
 		}
-	}
-}
-
-func TestAnEntryInWordsCoversTheSameBreakageUnderAnotherName(t *testing.T) {
-	const file = `deviations: [{requirement: proxy-external-local-node-endpoints, check: "*: a", symptom: reworded, reason: r}]`
-	missesOne := bug.Facts{When: "updated=true", From: "external", To: "loadBalancerIP", Observed: bug.Unbalanced, Breaks: spec.ProxyEveryEndpointSelected}
-	elsewhere, silent := missesOne, missesOne
-	elsewhere.To, silent.Observed = "nodePort", bug.NoAnswer
-	for f, want := range map[bug.Facts]int{missesOne: 0, elsewhere: 1, silent: 1} {
-		newer := resultWithFailedCases(spec.ProxyLoadBalancerReachable, "generated: newer", f)
-		newer.Outcomes[0].Incidental, newer.Failure.Diagnosed = true, true
-		if got := exitCodeWith(t, file, resultWithFailedCases(spec.ProxyExternalLocalNodeEndpoints, "a", missesOne), newer); got != want {
-			t.Errorf("%s to %s exits %d, want %d", f.Observed, f.To, got, want)
-		}
-	}
-}
-
-func TestOnlyAnEntryInWordsLeavesAFailureProvisional(t *testing.T) {
-	for file, want := range map[string]bool{remoteAnswerYAML: false, textBasedYAML: true} {
-		live := NewLive(Run{Expectations: parseUserExpectations(t, file)})
-		if got := live.Provisional(live.Judge(resultWithFailedCases(localDropsID, "b", remoteAnswerOverTCP))); got != want {
-			t.Errorf("provisional is %t under\n%s", got, file)
-		}
-	}
-}
-
-func TestACopyOfAReleasedEntryGetsThePublishedFields(t *testing.T) {
-	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
-	published, _ := PublishedExpectations(&what)
-	x := published.Deviations[slices.IndexFunc(published.Deviations, func(x Expectation) bool { return x.Requirement == spec.APIStatusNotCreated })]
-	copied := x
-	copied.Pattern, copied.Symptom = bug.Pattern{}, `observed PUT \S+ 201`
-	list := Expectations{Deviations: []Expectation{copied}}
-	if err := list.MarkOwn(&what); err != nil || list.Deviations[0] != x {
-		t.Errorf("%+v: %v", list.Deviations[0], err)
 	}
 }
 
@@ -154,70 +77,6 @@ func TestEntriesTogetherCoverACheck(t *testing.T) {
 	file := remoteAnswerYAML + "- {requirement: proxy-external-local-drops, observed: no-answer, reason: r}"
 	if got := exitCodeWith(t, file, resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP, noAnswerOverUDP)); got != 0 {
 		t.Errorf("exit code %d", got)
-	}
-}
-
-func TestABugBlocksAControlButNoBrokenEnvironment(t *testing.T) {
-	unknown := func(reason verdict.Reason) check.Result {
-		return resultWithFailedCases(spec.ProxyEveryWay, "b").WithOutcomes([]check.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
-	}
-	failed := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
-	file, _ := Build(Run{}, []check.Result{failed, unknown(verdict.Precondition)}).Baseline()
-	got := [...]int{
-		exitCodeWith(t, string(file), failed, unknown(verdict.Precondition)), exitCodeWith(t, string(file), failed, unknown("")),
-		exitCodeWith(t, string(file), resultWithFailedCases(localDropsID, "a"), unknown(verdict.Precondition)),
-	}
-	if got != [...]int{0, 2, 2} {
-		t.Errorf("exit codes %v under\n%s", got, file)
-	}
-	if _, err := Build(Run{}, []check.Result{unknown("")}).Baseline(); err == nil {
-		t.Error("a run that decided nothing has a baseline")
-	}
-}
-
-func TestOnlyARejectedWriteBlocksAnotherSuite(t *testing.T) {
-	blocked := resultWithFailedCases(localDropsID, "b").WithOutcomes([]check.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: "why"}})
-	for observed, want := range map[string]int{"http-422": ExitConformant, "accepted": ExitUnknown} {
-		failed := resultWithFailedCases(spec.APITypeChange, "a", bug.Facts{Request: "patch", Field: "spec.type", Observed: observed})
-		failed.Suite = string(spec.APISchema)
-		file, _ := Build(Run{}, []check.Result{failed, blocked}).Baseline()
-		if got := exitCodeWith(t, string(file), failed, blocked); got != want {
-			t.Errorf("exit code %d, want %d, under\n%s", got, want, file)
-		}
-		if got := exitCodeWith(t, string(file), failed, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)); got != ExitNonConformant {
-			t.Errorf("a bug in the blocked requirement exits %d under\n%s", got, file)
-		}
-	}
-}
-
-func TestARejectedWriteIsALikelierCauseThanAnyBugOfTheSameSuite(t *testing.T) {
-	blocked := resultWithFailedCases(localDropsID, "b").WithOutcomes([]check.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: "why"}})
-	rejected := resultWithFailedCases(spec.APITypeChange, "a", bug.Facts{Request: "patch", Field: "spec.type", Observed: "http-422"})
-	rejected.Suite = string(spec.APISchema)
-	_, notes, err := Build(Run{}, []check.Result{resultWithFailedCases(spec.ProxyHairpin, "c", noAnswerOverUDP), rejected, blocked}).UpdateBaseline("", nil)
-	if want := "check that api-type-change is the reason"; err != nil || !strings.Contains(strings.Join(notes, "\n"), want) {
-		t.Errorf("the notes lack %q: %q, %v", want, notes, err)
-	}
-}
-
-func TestAnUpdateKeepsWhatTheUserWrote(t *testing.T) {
-	r := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b"), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)})
-	const fixed = "- {requirement: proxy-hairpin, observed: no-answer, reason: old} # ours\n"
-	text, notes, err := r.UpdateBaseline("known.yaml", []byte(textBasedYAML+fixed))
-	want := `# Our bugs.
-deviations:
-# Since 2.3.
-# seen in CI
-- requirement: proxy-external-local-drops
-  when: {externalTrafficPolicy: Local, protocol: UDP}
-  observed: answered-by-remote-endpoint
-  reason: https://example.com/issues/123 # planned
-` + fixed + "- requirement: proxy-udp-forwarded\n"
-	if err != nil || !strings.HasPrefix(string(text), want) || !strings.Contains(fmt.Sprint(notes), "no longer fails: proxy-hairpin") {
-		t.Fatalf("%v %q\n%s", err, notes, text)
-	}
-	if again, _, _ := r.UpdateBaseline("known.yaml", text); !bytes.Equal(again, text) {
-		t.Errorf("a second update gives\n%s", again)
 	}
 }
 
@@ -285,26 +144,35 @@ func TestAnEntryForAClosedHealthCheckPortCoversNoWrongStatus(t *testing.T) {
 	}
 }
 
-func TestABugThatACheckCameAcrossKeepsItsTrigger(t *testing.T) {
-	afterUpdate := bug.Facts{When: "deleted=true\nupdated=true", From: "pod", To: "nodePort", Observed: bug.NonEndpoint}
-	always := bug.Facts{When: "deleted=true", From: "pod", To: "clusterIP", Observed: bug.NonEndpoint}
-	found := resultWithFailedCases(spec.ProxyServiceRemoved, "a", afterUpdate)
-	found.Outcomes[0].Incidental, found.Failure.Diagnosed = true, true
-	file, _ := Build(Run{}, []check.Result{found}).Baseline()
-	if exitCodeWith(t, string(file), found) != 0 || exitCodeWith(t, string(file), found, resultWithFailedCases(spec.ProxyServiceRemoved, "b", always)) != 1 {
-		t.Errorf("the baseline does not tell the two bugs apart:\n%s", file)
+func TestAnEntryWithoutConditionsAcceptsOnlyOneBug(t *testing.T) {
+	const file = "deviations: [{requirement: proxy-external-local-drops, reason: r}]"
+	one, other := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", noAnswerOverUDP)
+	if alone, both := exitCodeWith(t, file, one), exitCodeWith(t, file, one, other); alone != 0 || both != 1 {
+		t.Errorf("one bug exits %d, and two exit %d", alone, both)
+	}
+	if text, _ := mustUpdateBaseline(t, Build(Run{}, []check.Result{one, other}), file); exitCodeWith(t, text, one, other) != 0 {
+		t.Errorf("the update does not accept both:\n%s", text)
 	}
 }
 
-func FuzzExpectationsFile(f *testing.F) {
-	for _, seed := range []string{remoteAnswerYAML, textBasedYAML, emptyBaselineYAML, "deviations:", "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a"} {
-		f.Add([]byte(seed))
-	}
-	r := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)})
-	f.Fuzz(func(t *testing.T, data []byte) {
-		text, _, err := r.UpdateBaseline("f", data)
-		if err == nil && !slices.ContainsFunc(parseUserExpectations(t, string(text)).Deviations, func(x Expectation) bool { return len(r.newMatcher().outcomesCoveredBy(&x)) > 0 }) {
-			t.Errorf("the updated file does not cover the bug:\n%s", text)
+func TestAFileAddsToTheBuiltInListsUnlessItTurnsThemOff(t *testing.T) {
+	for line, want := range map[string]bool{"": true, "extends: built-in\n": true, "extends: none\n": false} {
+		list, err := parseUserExpectations(t, line+remoteAnswerYAML).WithBuiltIn(&candidate.Description{Implementation: "kubernetes"})
+		if err != nil || len(list.Deviations) > 1 != want {
+			t.Errorf("%q: %d entries, error %v", line, len(list.Deviations), err)
 		}
+	}
+}
+
+func TestAnEntryFollowsAFailureThatItsCheckBlamesOnAnotherRequirement(t *testing.T) {
+	blamed := resultWithFailedCases(spec.ProxyHairpin, "a").WithOutcomes([]check.Outcome{
+		{Requirement: spec.ProxyNodePortReachable, State: verdict.Violated, Evidence: "why", Incidental: true, Observations: []verdict.Case{{Facts: noAnswerOverUDP}}},
+		{Requirement: spec.ProxyHairpin, State: verdict.NotReached},
 	})
+	blamed.Failure.Message = "why"
+	for entry, want := range map[string]int{"proxy-hairpin, observed: no-answer": 0, "proxy-hairpin, observed: refused": 1, "proxy-udp-forwarded, observed: no-answer": 1} {
+		if got := exitCodeWith(t, "deviations: [{reason: r, requirement: "+entry+"}]", blamed, resultWithFailedCases(spec.ProxyEveryWay, "b")); got != want {
+			t.Errorf("%s exits %d, want %d", entry, got, want)
+		}
+	}
 }

@@ -198,7 +198,7 @@ func ComparisonNote(old, now *Report) string {
 // ChangesMarkdown renders the changes as Markdown, for a pull request.
 func ChangesMarkdown(old, now *Report, changes []Change) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), summarizeBugCounts(changes), label(now.Standing()), label(old.Standing()))
+	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), summarizeBugCounts(changes), label(now.Verdict), label(old.Verdict))
 	if note := ComparisonNote(old, now); note != "" {
 		fmt.Fprintf(&b, "\nNote: %s.\n", note)
 	}

@@ -75,6 +75,7 @@ func TestChangesAreInOrderAndCounted(t *testing.T) {
 
 func TestOnlyAPublishedIntermittentDeviationIsNoRegression(t *testing.T) {
 	passed := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant})
+	passed.Checks = []CheckVerdict{{Result: check.Result{Requirements: []spec.ID{"a"}, Verdict: check.Conformant}}}
 	race := &Expectation{Intermittent: true}
 	for name, c := range map[string]struct {
 		excuses     []*Expectation

@@ -14,23 +14,18 @@ import (
 
 // attributeChangesToBugs sets the Bug of each change. It also adds a change for each bug that is new or fixed in a requirement that fails in both reports.
 func attributeChangesToBugs(changes []Change, old, now *Report) []Change {
-	d := bugDiff{changes, old.newMatcher(), now.newMatcher()}
-	if now.format().NoPasses { // this format lacks passed cases and detailed settings, so ignore the passed cases of both reports
-		d.old.passedCases = func() *bug.Evidence { return bug.NewEvidence(d.old.passedIDs, nil, nil) }
-	}
-	if !old.format().NoFacts && !now.format().NoFacts {
-		d.markRegressions()
-		d.addFixedBugs()
-	}
+	d := bugDiff{changes, old.newRetester(), now.newRetester()}
+	d.markRegressions()
+	d.addFixedBugs()
 	d.withdrawUntestedFixes()
-	d.setBugNames(now, now.failuresIfFactsRecorded(now.failures()))
-	d.setBugNames(old, old.failuresIfFactsRecorded(old.failures()))
+	d.setBugNames(now, d.now.failures)
+	d.setBugNames(old, d.old.failures)
 	return d.changes
 }
 
 type bugDiff struct {
 	changes  []Change
-	old, now *expectationMatcher
+	old, now *retester
 }
 
 func (d *bugDiff) changeOf(id spec.ID) *Change {
@@ -50,14 +45,16 @@ func (d *bugDiff) markChanged(id spec.ID, kind Kind) {
 	}
 }
 
+func (d *bugDiff) passedBefore(f failure) bool { return !hasFailureOf(d.old.failures, f.Requirement) }
+
 func hasFailureOf(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
-// markRegressions marks a failure as a regression if a baseline (a list of accepted bugs) made from the old report would not cover it. Any other failure is an old
+// markRegressions marks a failure as a regression if a baseline (a list of accepted bugs) made from the old report would not accept it. Any other failure is an old
 // bug, even if it is now reported under a requirement that passed before.
 func (d *bugDiff) markRegressions() {
-	failures, newFailures := d.now.failures(), d.now.uncoveredFailures(d.old.acceptedDeviations(), false)
+	failures, newFailures := d.now.failures, notAcceptedBy(d.old.listedFailures(), d.now.failures)
 	was, is := d.old.ByID(), d.now.ResultsByID()
 	for i := range d.changes {
 		c, id := &d.changes[i], d.changes[i].Requirement
@@ -65,7 +62,7 @@ func (d *bugDiff) markRegressions() {
 			c.Kind = Relisted
 		}
 	}
-	newFailures = slices.DeleteFunc(newFailures, func(f failure) bool { return f.knownDeviation() != nil })
+	newFailures = slices.DeleteFunc(newFailures, func(f failure) bool { return f.knownDeviation() != nil || f.check.lacksFacts && !d.passedBefore(f) })
 	for _, f := range newFailures {
 		d.markChanged(f.Requirement, Regression)
 	}
@@ -79,9 +76,9 @@ func (d *bugDiff) markRegressions() {
 
 // addFixedBugs records a bug as fixed if the new report does not show the bug, and all of the bug's failed cases ran again and passed.
 func (d *bugDiff) addFixedBugs() {
-	failures := d.old.failures()
+	failures := d.old.failures
 	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotProvenFixed(f, d.old) == "" })
-	open = append(open, d.now.failures()...)
+	open = append(open, d.now.failures...)
 	fixed := slices.DeleteFunc(d.old.bugsOf(failures), func(b bug.Bug) bool {
 		return slices.ContainsFunc(open, func(f failure) bool { return f.mayShowBug(b) })
 	})
@@ -96,7 +93,7 @@ func (d *bugDiff) addFixedBugs() {
 // withdrawUntestedFixes reclassifies each Fix that is not proven: one of the requirement's failures was not retested, or its bug still shows under another
 // requirement. A requirement whose result was blamed on another failure (blocked) counts as fixed only if that failure is fixed.
 func (d *bugDiff) withdrawUntestedFixes() {
-	failures, remaining := d.old.failures(), d.now.failures()
+	failures, remaining := d.old.failures, d.now.failures
 	bugs, was := d.old.bugsOf(failures), d.old.ByID()
 	stillShows := func(f failure) bool {
 		k := slices.IndexFunc(bugs, f.showsBug)
@@ -113,7 +110,7 @@ func (d *bugDiff) withdrawUntestedFixes() {
 	}
 	for _, f := range failures {
 		c := d.changeOf(f.Requirement)
-		if c == nil || c.Kind != Fix || c.Bug != "" || len(d.now.passedIDs) == 0 {
+		if c == nil || c.Kind != Fix || c.Bug != "" {
 			continue
 		}
 		if why := d.now.whyNotProvenFixed(f, d.old); why != "" {

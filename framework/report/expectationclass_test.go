@@ -12,7 +12,7 @@ import (
 
 func TestClassOfAnExpectationIsOptionalAndValidated(t *testing.T) {
 	parse := func(class string) (Expectations, error) {
-		return parseExpectations("f.yaml", []byte("deviations: [{requirement: alloc-unique, reason: r, class: '"+class+"'}]"))
+		return ParseExpectations("f.yaml", []byte("deviations: [{requirement: alloc-unique, reason: r, class: '"+class+"'}]"))
 	}
 	for _, class := range append([]spec.DeviationClass{""}, spec.DeviationClasses...) {
 		if list, err := parse(string(class)); err != nil || list.Deviations[0].Class != class {
@@ -21,22 +21,6 @@ func TestClassOfAnExpectationIsOptionalAndValidated(t *testing.T) {
 	}
 	if _, err := parse("feature"); err == nil || !strings.Contains(err.Error(), `unknown class "feature"; use one of [bug intended undocumented]`) {
 		t.Errorf("error %v", err)
-	}
-}
-
-func TestACopyOfAnEarlierBuiltInEntryIsStillPublished(t *testing.T) {
-	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
-	published, err := PublishedExpectations(&what)
-	if err != nil {
-		t.Fatal(err)
-	}
-	copied := published.Deviations[0]
-	copied.Class, copied.Reason, copied.WaitsFor, copied.Expires = "", "Earlier words.", "a fix", "2027-01-31"
-	narrower := copied
-	narrower.Check = "*: another check"
-	list := Expectations{Deviations: []Expectation{copied, narrower}}
-	if err := list.MarkOwn(&what); err != nil || list.Deviations[0].Own || !list.Deviations[1].Own {
-		t.Errorf("marked as %+v: %v", list.Deviations, err)
 	}
 }
 
@@ -54,7 +38,9 @@ func TestALeakedClusterIPIsExcusedOnlyInTheDualStackHistory(t *testing.T) {
 		"one of two API servers is killed and restarted": false,
 	} {
 		if got := slices.ContainsFunc(published.Deviations, func(x Expectation) bool {
-			return x.names([]spec.ID{spec.AllocHistoryExplained}, "alloc-history-explained: has an explanation while "+while, &what) && x.Matches(bug.Facts{Observed: bug.Leaked})
+			return x.AppliesTo(&what) && x.known().Accepts(&bug.Case{
+				Requirement: spec.AllocHistoryExplained, Check: "alloc-history-explained: has an explanation while " + while, Facts: bug.Facts{Observed: bug.Leaked},
+			})
 		}); got != want {
 			t.Errorf("%s: excused %t, want %t", while, got, want)
 		}

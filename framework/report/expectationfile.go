@@ -1,21 +1,80 @@
 package report
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// currentExpectationsFormat is the value of the format field in new expectations files. Files without the field predate the checks that compare API writes with a model of
-// the API server.
-const currentExpectationsFormat = 2
+// expectationsFormat is the highest value of the field format that this release reads.
+const expectationsFormat = 2
+
+// The values of the field extends. The first is the default.
+const (
+	extendsBuiltIn = "built-in"
+	extendsNone    = "none"
+)
+
+// expectationsFile is an expectations file as it is written.
+type expectationsFile struct {
+	Format     int         `json:"format"`
+	Extends    string      `json:"extends"`
+	Run        *Experiment `json:"run"`
+	Deviations []fileEntry `json:"deviations"`
+	// These two have no effect.
+	BuiltIn              bool `json:"builtIn"`
+	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass"`
+
+	warnings []string
+}
+
+// fileEntry is one bug. It either describes the cases that fail, or lists the failures of a run.
+type fileEntry struct {
+	Expectation
+	Failures *[]listedFailure `json:"failures,omitempty"`
+}
+
+// listedFailure is a wrong result of one check, with what its failed cases share.
+type listedFailure struct {
+	Check string `json:"check"`
+	// Requirement defaults to that of the entry.
+	Requirement spec.ID `json:"requirement,omitempty"`
+	bug.Pattern
+	Intermittent bool `json:"intermittent,omitempty"`
+}
+
+// expectationFor returns the known deviation that accepts one of the entry's listed failures.
+func (e *fileEntry) expectationFor(f *listedFailure) Expectation {
+	x := e.Expectation
+	x.Listed, x.Check, x.Requirement, x.Pattern, x.Intermittent = true, f.Check, cmp.Or(f.Requirement, e.Requirement), f.Pattern, e.Intermittent || f.Intermittent
+	return x
+}
+
+// expectations returns a known deviation for each entry, followed by one for each failure that it lists.
+func (f *expectationsFile) expectations(own bool) Expectations {
+	list := Expectations{Extends: f.Extends, Run: f.Run, Warnings: f.warnings}
+	for _, e := range f.Deviations {
+		e.Own, e.Listed = own, e.Failures != nil
+		if !own {
+			e.Line = 0
+		}
+		list.Deviations = append(list.Deviations, e.Expectation)
+		for _, failure := range ptr.Deref(e.Failures, nil) {
+			list.Deviations = append(list.Deviations, e.expectationFor(&failure))
+		}
+	}
+	return list
+}
 
 // ReadExpectations reads and validates an expectations file.
 func ReadExpectations(file string) (Expectations, error) {
@@ -23,88 +82,88 @@ func ReadExpectations(file string) (Expectations, error) {
 	if err != nil {
 		return Expectations{}, fmt.Errorf("read expectations: %w", err)
 	}
-	return parseExpectations(file, data)
+	return ParseExpectations(file, data)
 }
 
-func parseExpectations(name string, data []byte) (e Expectations, err error) {
-	root, warnings, err := yamlfile.Decode(name, data, &e)
+// ParseExpectations is like ReadExpectations, for the content of the file with the given name.
+func ParseExpectations(name string, data []byte) (Expectations, error) {
+	file, err := parseExpectations(name, data)
+	return file.expectations(true), err
+}
+
+func parseExpectations(name string, data []byte) (f expectationsFile, err error) {
+	root, warnings, err := yamlfile.Decode(name, data, &f)
 	if err != nil {
-		return e, err
+		return expectationsFile{}, err
 	}
-	ignored := func(set bool, field, instead string) {
+	f.warnings = warnings
+	ignored := func(set bool, field, advice string) {
 		if key, _ := yamlfile.Member(root, field); set && key != nil {
-			warnings = append(warnings, fmt.Sprintf("%s:%d: %s has no effect in a file; use %s", name, key.Line, field, instead))
+			f.warnings = append(f.warnings, fmt.Sprintf("%s:%d: %s has no effect in a file; %s", name, key.Line, field, advice))
 		}
 	}
-	ignored(e.FailOnUnexpectedPass, "failOnUnexpectedPass", "the flag --fail-on-unexpected-pass")
-	ignored(e.BuiltIn, "builtIn", "`extends: built-in`")
-	e = Expectations{Deviations: e.Deviations, Extends: e.Extends, Format: e.Format, Run: e.Run, Warnings: warnings} // a file is never built in, even if it is a copy of a built-in list
+	ignored(f.FailOnUnexpectedPass, "failOnUnexpectedPass", "use the flag --fail-on-unexpected-pass")
+	ignored(f.BuiltIn, "builtIn", "remove it")
 	var problems []error
-	if e.Format != 0 && e.Format != currentExpectationsFormat {
-		problems = append(problems, fmt.Errorf("%s: format is %d; use %d, or upgrade this program if a later release wrote the file", name, e.Format, currentExpectationsFormat))
+	if f.Format != 0 && f.Format != expectationsFormat {
+		problems = append(problems, fmt.Errorf("%s: format is %d; use %d, or upgrade this program if a later release wrote the file", name, f.Format, expectationsFormat))
 	}
-	if e.Extends != "" && e.Extends != extendsBuiltIn {
-		problems = append(problems, fmt.Errorf("%s: extends is %q; use %q, or omit it", name, e.Extends, extendsBuiltIn))
+	if !slices.Contains([]string{"", extendsBuiltIn, extendsNone}, f.Extends) {
+		problems = append(problems, fmt.Errorf("%s: extends is %q; use %q to turn off the built-in known deviations, or omit it", name, f.Extends, extendsNone))
 	}
-	if e.Run != nil {
-		if err := e.Run.validate(); err != nil {
+	if f.Run != nil {
+		if err := f.Run.validate(); err != nil {
 			problems = append(problems, fmt.Errorf("%s: run: %w; correct or remove it", name, err))
 		}
 	}
-	for i, x := range e.Deviations {
-		e.Deviations[i].Check = resolveCheckID(x.Check)
-		bad := func(format string, args ...any) {
-			place := name
-			if _, list := yamlfile.Member(root, "deviations"); list != nil && i < len(list.Content) {
-				place = fmt.Sprintf("%s:%d", name, list.Content[i].Line)
-			}
-			problems = append(problems, fmt.Errorf("%s: deviation %d (%s): %w", place, i+1, x.Requirement, fmt.Errorf(format, args...)))
+	_, list := yamlfile.Member(root, "deviations")
+	for i := range f.Deviations {
+		e, line := &f.Deviations[i], cmp.Or(list.Alias, list).Content[i].Line
+		for _, err := range e.problems() {
+			problems = append(problems, fmt.Errorf("%s:%d: %s: %w", name, line, e.Requirement, err))
 		}
-		if spec.Default().Get(x.Requirement) == nil {
-			bad("unknown requirement")
-		}
-		if x.Own {
-			bad("own is set by the run and is not allowed in an expectations file")
-		}
-		if x.Universal {
-			bad("universal is set by the run and is not allowed in an expectations file")
-		}
-		if _, err := regexp.Compile(x.Symptom); err != nil {
-			bad("symptom: %w; use Go's regular expression syntax", err)
-		}
-		if x.Cases != nil && len(*x.Cases) == 0 {
-			bad("cases is empty; list at least one, or omit it to cover any failure")
-		}
-		if x.Inconclusive && x.Symptom == "" {
-			bad("inconclusive needs a symptom, or it would cover a broken environment")
-		}
-		for _, err := range x.Problems() {
-			bad("%w", err)
-		}
-		if x.Typed() && x.isTextBased() {
-			bad("symptom, cases and inconclusive cannot be combined with observed; remove them")
-		}
-		if x.Reason == "" {
-			bad("a reason is required")
-		}
-		if x.Class != "" && !slices.Contains(spec.DeviationClasses, x.Class) {
-			bad("unknown class %q; use one of %v, or omit it", x.Class, spec.DeviationClasses)
-		}
-		if _, err := spec.ParseVersions(x.Versions); err != nil {
-			bad("versions %q: %w", x.Versions, err)
-		}
-		if err := candidate.CheckProxyMode(x.ProxyMode); err != nil {
-			bad("%w", err)
-		}
-		if x.Expires != "" {
-			if _, err := time.Parse(time.DateOnly, x.Expires); err != nil {
-				bad("expires %q is not a date like 2027-01-31", x.Expires)
-			}
-		} else if x.WaitsFor != "" {
-			bad("waitsFor is set (%s), so expires must give a review date", x.WaitsFor)
+		e.Line = line
+		if e.Check != "" {
+			e.Check = resolveCheckID(e.Check)
 		}
 	}
-	return e, errors.Join(problems...)
+	return f, errors.Join(problems...)
+}
+
+func (e *fileEntry) problems() (problems []error) {
+	bad := func(applies bool, format string, args ...any) {
+		if applies {
+			problems = append(problems, fmt.Errorf(format, args...))
+		}
+	}
+	bad(spec.Default().Get(e.Requirement) == nil, "unknown requirement")
+	bad(e.Own || e.Universal || e.Listed || e.Line != 0, "own, universal, listed and line are set by the run and are not allowed in an expectations file")
+	described := e.Pattern
+	described.When = withoutRetiredSettings(described.When)
+	problems = append(problems, described.Problems()...)
+	if e.Failures == nil {
+		bad(e.Typed() && e.Observed == "", "observed is required, or the entry would cover other bugs; `conformance report baseline` shows its value")
+	} else {
+		bad(e.Check != "" || e.Pattern != bug.Pattern{Blocks: e.Blocks} || e.needsConversion(), "an entry with failures has no conditions of its own; move them to the failures")
+	}
+	for _, f := range ptr.Deref(e.Failures, nil) {
+		bad(f.Check == "", "each of the failures needs a check, such as proxy-hairpin-1")
+		bad(f.Requirement != "" && spec.Default().Get(f.Requirement) == nil, "%s: unknown requirement %q", f.Check, f.Requirement)
+		bad(f.Also+f.Blocks != "", "%s: one of the failures cannot have also or blocks", f.Check)
+		for _, err := range f.Problems() {
+			bad(true, "%s: %w", f.Check, err)
+		}
+	}
+	bad(e.Reason == "", "a reason is required")
+	bad(e.Class != "" && !slices.Contains(spec.DeviationClasses, e.Class), "unknown class %q; use one of %v, or omit it", e.Class, spec.DeviationClasses)
+	_, err := spec.ParseVersions(e.Versions)
+	bad(err != nil, "versions %q: %w", e.Versions, err)
+	err = candidate.CheckProxyMode(e.ProxyMode)
+	bad(err != nil, "%w", err)
+	_, err = time.Parse(time.DateOnly, e.Expires)
+	bad(err != nil && e.Expires != "", "expires %q is not a date like 2027-01-31", e.Expires)
+	bad(e.Expires == "" && e.WaitsFor != "", "waitsFor is set (%s), so expires must give a review date", e.WaitsFor)
+	return problems
 }
 
 // resolveCheckID resolves a check ID, such as proxy-hairpin-2, to the check's name. It returns any other text unchanged.

@@ -12,7 +12,7 @@ import (
 
 func TestExpectationReview(t *testing.T) {
 	const id, past = spec.AllocUnique, "2020-01-01"
-	builtIn, strict := Expectations{BuiltIn: true}, Expectations{BuiltIn: true, FailOnUnexpectedPass: true}
+	builtIn, strict := Expectations{}, Expectations{FailOnUnexpectedPass: true}
 	for name, tc := range map[string]struct {
 		list    Expectations
 		entry   Expectation
@@ -25,13 +25,12 @@ func TestExpectationReview(t *testing.T) {
 		"built-in expired":         {builtIn, Expectation{Expires: past}, check.NonConformant, 0, ""},
 		"built-in expired, strict": {strict, Expectation{Expires: past}, check.NonConformant, 0, "due for review since " + past},
 		"built-in, other version":  {builtIn, Expectation{Versions: "<1.30"}, check.NonConformant, 1, ""},
-		"added to built-in passes": {builtIn, Expectation{Own: true}, check.Conformant, 1, ""},
-		"own passes":               {Expectations{}, Expectation{}, check.Conformant, 1, ""},
-		"own fails":                {Expectations{}, Expectation{}, check.NonConformant, 0, ""},
-		"own expired":              {Expectations{}, Expectation{Expires: past}, check.NonConformant, 1, "expired on " + past},
-		"own, other version":       {Expectations{}, Expectation{Versions: "<1.30"}, check.NonConformant, 1, `"<1.30" does not include "v1.37.1"`},
-		"own, other mode":          {Expectations{}, Expectation{ProxyMode: "ipvs"}, check.NonConformant, 1, `proxyMode is "ipvs"`},
-		"own, wrong pattern":       {Expectations{}, Expectation{Check: "a"}, check.NonConformant, 1, `such as "alloc-unique: a"`},
+		"own passes":               {builtIn, Expectation{Own: true}, check.Conformant, 1, ""},
+		"own fails":                {builtIn, Expectation{Own: true}, check.NonConformant, 0, ""},
+		"own expired":              {builtIn, Expectation{Own: true, Expires: past}, check.NonConformant, 1, "expired on " + past},
+		"own, other version":       {builtIn, Expectation{Own: true, Versions: "<1.30"}, check.NonConformant, 1, `"<1.30" does not include "v1.37.1"`},
+		"own, other mode":          {builtIn, Expectation{Own: true, ProxyMode: "ipvs"}, check.NonConformant, 1, `proxyMode is "ipvs"`},
+		"own, wrong pattern":       {builtIn, Expectation{Own: true, Check: "a"}, check.NonConformant, 1, `such as "alloc-unique: a"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.entry.Requirement = id
@@ -51,14 +50,5 @@ func TestExpectationReview(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestOnlyPublishedExpectationsAreBuiltIn(t *testing.T) {
-	if list, err := PublishedExpectations(&candidate.Description{Implementation: "kubernetes"}); err != nil || !list.BuiltIn {
-		t.Errorf("published list: built in %v, error %v", list.BuiltIn, err)
-	}
-	if list, _ := parseExpectations("own.yaml", []byte("builtIn: true")); list.BuiltIn {
-		t.Error("a file declared itself built in")
 	}
 }

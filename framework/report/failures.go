@@ -11,7 +11,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Limits on the list of failures in the terminal. The report files show more.
@@ -114,31 +113,6 @@ func (c *CheckVerdict) reproductionEffort() int {
 	return withoutScript + len(c.Failure.Message)
 }
 
-// WriteAgain writes the command that reruns the failures that are not known deviations, if there are any.
-//
-// Deprecated: Use [Report.WriteFailures], which prints the command with each failure.
-func (r *Report) WriteAgain(w io.Writer, rerunCommand func(ids []string) string) {
-	var ids []string
-	for _, v := range r.Requirements {
-		if v.Verdict == check.NonConformant && !v.KnownDeviation {
-			ids = append(ids, r.focusPatterns(v.ID)...)
-		}
-	}
-	if len(ids) > 0 {
-		fmt.Fprintf(w, "rerun: %s\n", plaintext.Lines(rerunCommand(ids)))
-	}
-}
-
-// focusPatterns returns the --focus patterns that rerun just the simplest check that failed requirement id. The ID itself would be a wider
-// pattern, which selects every check that can fail the requirement.
-func (r *Report) focusPatterns(id spec.ID) []string {
-	checks, err := r.SimplestChecks(id)
-	if err != nil {
-		return []string{string(id)}
-	}
-	return checks[0].rerunFocus()
-}
-
 // SimplestChecks is like FailedChecks, but sorts the checks by the simplicity of their failure, with known deviations last.
 func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 	checks, err := r.FailedChecks(id)
@@ -169,4 +143,14 @@ func (c *CheckVerdict) BrokenMusts() []spec.ID {
 		r := spec.Default().Get(id)
 		return c.KnownDeviation != nil || r == nil || r.Level != spec.Must || c.For(id).KnownDeviation != nil || c.VerdictOn(id) != check.NonConformant
 	})
+}
+
+// focusPatterns returns the --focus patterns that rerun just the simplest check that failed requirement id. The ID itself would be a wider
+// pattern, which selects every check that can fail the requirement.
+func (r *Report) focusPatterns(id spec.ID) []string {
+	checks, err := r.SimplestChecks(id)
+	if err != nil {
+		return []string{string(id)}
+	}
+	return checks[0].rerunFocus()
 }

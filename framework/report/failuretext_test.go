@@ -46,13 +46,13 @@ func TestAFailedShouldSaysWhichMustItLeavesUnknown(t *testing.T) {
 
 func TestJUnitErrorsHaveABodyAndPassesNoOutput(t *testing.T) {
 	must := requirement(t, spec.Must)
-	unknown := CheckVerdict{Result: result(must, "a", check.Unknown)}
-	if j := unknown.junit(check.Unknown); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
+	unknown := CheckVerdict{Result: result(must, "a", check.Unknown), Effect: check.Unknown}
+	if j := unknown.junit(); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
 		t.Errorf("an unknown check: %+v", j.Error)
 	}
 	passed := CheckVerdict{Result: result(must, "b", check.Conformant)}
 	passed.Evidence = []check.Evidence{{Name: "n", Value: "v"}}
-	if j := passed.junit(""); j.Output != "" {
+	if j := passed.junit(); j.Output != "" {
 		t.Errorf("a check that passed has the output %q", j.Output)
 	}
 }

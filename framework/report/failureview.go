@@ -452,7 +452,12 @@ func observationText(o *verdict.Observation) string {
 // sentence summarizes the failure in one sentence, without naming the requirement.
 func (v *failureView) sentence() string {
 	if len(v.failedCases) == 0 {
-		return v.unstructuredSentence()
+		text := v.message
+		if i := slices.IndexFunc(v.Check.Failure.Cases, func(c check.CaseSeen) bool { return !c.Met }); i >= 0 && v.Check.Failure.Message == text {
+			c := v.Check.Failure.Cases[i]
+			text = fmt.Sprintf("%s to %s: expected %s, observed %s", c.Clients, strings.Join(c.To, ", "), c.Expected, c.Observed)
+		}
+		return visible(truncateText(strings.Join(strings.Fields(text), " "), 2*maxOneLineLength))
 	}
 	c := &v.failedCases[0]
 	text := fmt.Sprintf("expected %s, observed %s", observationText(&c.Expected), observationText(&c.Observed))

@@ -6,7 +6,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 func TestIPVSModeExcusesLostRepliesOnlyForNodesWithoutEndpoints(t *testing.T) {
@@ -28,11 +27,9 @@ func TestIPVSModeExcusesLostRepliesOnlyForNodesWithoutEndpoints(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		failed := &verdict.Outcome{Requirement: spec.ProxyExternalLocalFromCluster, State: verdict.Violated}
 		facts := bug.Facts{When: bug.Settings(c.when), From: c.from, To: "loadBalancerIP", Observed: bug.NoAnswer}
 		got := slices.ContainsFunc(list.Deviations, func(x Expectation) bool {
-			d := x.deviation()
-			return x.excludes(&cluster) == "" && d.Covers(failed, facts)
+			return x.excludes(&cluster) == "" && x.known().Accepts(&bug.Case{Requirement: spec.ProxyExternalLocalFromCluster, Facts: facts})
 		})
 		if got != c.excused {
 			t.Errorf("%+v: excused is %v", c, got)

@@ -103,17 +103,13 @@ func (r *Report) JUnit() ([]byte, error) { return r.junitFile(r.junitSuites()) }
 
 func (r *Report) junitSuites() []junitSuite {
 	var suites []junitSuite
-	must := map[spec.ID]bool{}
-	for _, v := range r.Requirements {
-		must[v.ID] = v.Level == spec.Must
-	}
 	properties := r.properties()
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		if len(suites) == 0 || suites[len(suites)-1].Name != c.Suite {
 			suites = append(suites, r.junitSuite(c.Suite, properties))
 		}
-		j := c.junit(r.effect(c, must))
+		j := c.junit()
 		if r.stoppedAfterFailure() && r.hasReason(c, verdict.Interrupted) {
 			j.skipError()
 		}
@@ -140,7 +136,7 @@ var releasedClasses = map[spec.ID]string{
 }
 
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
-func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
+func (c *CheckVerdict) junit() junitCase {
 	j := junitCase{Classname: "conformance." + c.Suite}
 	if c.Verdict != check.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
 		j.Output = c.aboutText() + evidenceText(&c.Result)
@@ -154,9 +150,9 @@ func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
 	}
 	skipped := func(why, text string) { j.Skipped = &junitMessage{Message: printable(why), Text: printable(text)} }
 	switch {
-	case effect == check.NonConformant:
+	case c.Effect == check.NonConformant:
 		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(check.NonConformant), Text: printable(c.junitBody())}
-	case effect == check.Unknown:
+	case c.Effect == check.Unknown:
 		why := cmp.Or(oneLine(c.alsoUnknown(c.Requirements...)), c.Line())
 		j.Error = &junitMessage{Message: printable(why), Type: string(check.Unknown), Text: printable(c.junitBody())}
 	case c.KnownDeviation != nil:
@@ -203,10 +199,7 @@ func (c *CheckVerdict) aboutText() string {
 // Red reports whether the check finds a MUST not met, or cannot decide one, and no known deviation excuses it. Then the
 // run cannot end well.
 func (c *CheckVerdict) Red() bool {
-	worst := c.onMusts(func(id spec.ID) bool {
-		r := spec.Default().Get(id)
-		return r != nil && r.Level == spec.Must
-	})
+	worst := c.onMusts(isMust)
 	return c.Effect != "" || worst == check.NonConformant || worst == check.Unknown
 }
 
@@ -269,7 +262,8 @@ func (r *Report) asAWhole() junitSuite {
 		fail("judges every check", counted(r.NotRun, "check")+" gave no result")
 	}
 	for i, line := range r.ObjectionLines() {
-		fail(map[verdict.Reason]string{verdict.SetupFailed: "sets up what the checks need", verdict.Incomplete: "tests every selected MUST"}[r.Objections[i].Reason], line)
+		o := r.Objections[i]
+		fail(map[verdict.Reason]string{verdict.SetupFailed: "sets up what the checks need", verdict.Incomplete: "tests every selected MUST", verdict.Undecided: "tests " + o.Part}[o.Reason], line)
 	}
 	if r.Verdict == check.Blocked {
 		fail("finds what blocks", "some requirements depend on a failure that this run does not report")

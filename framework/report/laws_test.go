@@ -91,11 +91,11 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 	// Earlier releases parsed some of these messages to decide a verdict.
 	texts := []string{"other words", check.Interrupted, candidate.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
 	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
-		if file, err := Build(r.Run, r.results[:len(r.results)/2]).Baseline(); err == nil {
+		if file, _, err := Baseline(BaselineOptions{}, Build(r.Run, r.results[:len(r.results)/2])); err == nil {
 			r.Expectations = parseUserExpectations(t, string(file))
 		}
 		want := verdictsAsJSON(Build(r.Run, r.results))
-		baseline, _ := Build(r.Run, r.results).Baseline()
+		listed := asJSON(Build(r.Run, r.results).newRetester().listedFailures())
 		for i, result := range r.results {
 			for k := range result.Outcomes {
 				if o := &result.Outcomes[k]; o.State != verdict.Held {
@@ -115,8 +115,8 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 		if got := verdictsAsJSON(Build(r.Run, r.results)); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
-		if got, _ := Build(r.Run, r.results).Baseline(); !bytes.Equal(got, baseline) {
-			t.Errorf("the baseline is\n%s\nand was\n%s", got, baseline)
+		if got := asJSON(Build(r.Run, r.results).newRetester().listedFailures()); !bytes.Equal(got, listed) {
+			t.Errorf("a baseline lists\n%s\nand listed\n%s", got, listed)
 		}
 	})
 }
@@ -145,7 +145,7 @@ func TestJUnitAndTheSummaryAgreeWithTheExitCode(t *testing.T) {
 func TestAFailedMustIsAJUnitFailureBesideAnyOther(t *testing.T) {
 	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		for _, c := range Build(r.Run, r.results).Checks {
-			if c.Check == r.checkThatFailedMust() && c.junit(c.Effect).Failure == nil {
+			if c.Check == r.checkThatFailedMust() && c.junit().Failure == nil {
 				t.Errorf("%s is %s, and no failure in JUnit", c.Check, c.Verdict)
 			}
 		}
@@ -175,9 +175,9 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 			t.Error("a merge has lost the failure")
 		}
 
-		file, err := Build(r.Run, r.results).Baseline()
+		file, _, err := Baseline(BaselineOptions{}, Build(r.Run, r.results))
 		if err == nil {
-			r.Expectations, err = parseExpectations("baseline", file)
+			r.Expectations, err = ParseExpectations("baseline", file)
 		}
 		if code := Build(r.Run, r.results).ExitCode(); err != nil || code == ExitNonConformant {
 			t.Errorf("exit code %d under its own baseline: %v\n%s", code, err, file)

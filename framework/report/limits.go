@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // Size limits for reading a report. Each is at least ten times what a run of all suites writes.
@@ -94,9 +92,5 @@ func (r *Report) exceedsListLimits() bool {
 	if s := r.Selection; s != nil {
 		n = max(n, len(s.Features), len(s.Profiles), len(s.ClaimedSuites), len(s.ServiceCIDRs))
 	}
-	passes := 0
-	for i := range r.Checks {
-		passes += r.Checks[i].Passed.Len()
-	}
-	return max(n, len(r.Profiles)) > maxItemsPerCheck || passes > bug.MaxPasses
+	return max(n, len(r.Profiles)) > maxItemsPerCheck
 }

@@ -154,7 +154,7 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		switch {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
 			return oneLine(c.Gap(id).Reason) + remedySuffix(c.Gap(id).TestedBy)
-		case c.KnownDeviation != nil && !r.format().NoSymptoms && c.Failure != nil:
+		case c.KnownDeviation != nil && c.Failure != nil:
 			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineForRequirement(id)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)

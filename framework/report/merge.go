@@ -143,8 +143,19 @@ func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, r
 			Suite: d.Suite, Check: d.Name, Title: d.Title, Requirements: d.Requirements, Verdict: check.Unknown, Reason: reason,
 			ServiceCIDR: cidr, TimeoutSeconds: d.Timeout.Seconds(), Location: d.Location,
 		})
+		if reason == check.Interrupted {
+			markInterrupted(&results[len(results)-1])
+		}
 	}
 	return Build(Run{Planned: len(results), Interrupted: reason == check.Interrupted}, results)
+}
+
+// markInterrupted gives the outcomes of an inconclusive result the reason that the run was interrupted.
+func markInterrupted(r *check.Result) {
+	r.Outcomes = r.Recorded()
+	for i := range r.Outcomes {
+		r.Outcomes[i].Reason = verdict.Interrupted
+	}
 }
 
 // mergePrograms adds the process counts and CPU times in the second list to those in the first list, matching programs by name.

@@ -1,6 +1,8 @@
 package report
 
 import (
+	"slices"
+
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -12,8 +14,7 @@ type NotApplying struct {
 	IDs     []spec.ID
 }
 
-// NotApplicableOf returns how many requirements of a profile are not applicable, and so are not covered by its verdict. It returns 0 for schema
-// version 1, which did not distinguish them from untested requirements.
+// NotApplicableOf returns how many requirements of a profile are not applicable, and so are not covered by its verdict.
 func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 	for _, v := range r.notApplicableRequirements() {
 		if r.countsToward(profile, &v) {
@@ -24,7 +25,7 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 }
 
 // WhyNotApplicable returns why requirements of the tested profiles do not apply, which shows readers how much a profile's pass leaves out.
-// The reasons are sorted by profile, and then most frequent first. It returns nil for schema version 1.
+// The reasons are sorted by profile, and then most frequent first.
 func (r *Report) WhyNotApplicable() (all []NotApplying) {
 	notApplicable := r.notApplicableRequirements()
 	for _, p := range r.Profiles {
@@ -48,4 +49,8 @@ func (r *Report) whyNotApplicable(id spec.ID) string {
 		}
 	}
 	return ""
+}
+
+func (r *Report) notApplicableRequirements() []RequirementVerdict {
+	return slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NotApplicable })
 }

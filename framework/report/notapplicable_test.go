@@ -42,8 +42,4 @@ func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testin
 	if problems := r.Problems(); len(problems) > 0 {
 		t.Errorf("the report contradicts itself: %v", problems)
 	}
-	r.SchemaVersion = 1 // schema 1 also used "not applicable" for untested requirements
-	if n, all := r.NotApplicableOf(spec.FeatureServiceDNS), r.WhyNotApplicable(); n != 0 || len(all) > 0 {
-		t.Errorf("a report of before tells %d, %+v", n, all)
-	}
 }

@@ -10,9 +10,9 @@ import (
 )
 
 // Partial reports whether something applicable was left out or could not be tested, so that "conformant" would overstate the
-// result. A report of schema version 1 does not record this, and counts as partial.
+// result.
 func (r *Report) Partial() bool {
-	return r.Selection != nil && r.Selection.Partial() || r.format().NoUntested || r.Verdict == InPart || len(r.UntestedClaims()) > 0 ||
+	return r.Selection != nil && r.Selection.Partial() || r.caveat != "" || r.Verdict == InPart || len(r.UntestedClaims()) > 0 ||
 		slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool {
 			return v.Level == spec.Must && v.Verdict == check.NotJudged && !v.OutOfScope
 		})

@@ -95,14 +95,12 @@ func TestEveryFaceTellsWhatWouldDecide(t *testing.T) {
 	}
 }
 
-func TestAReportOfBeforeIsConformantInPartAtMost(t *testing.T) {
+func TestAReportOfSchema1SaysThatItLacksUntestedRequirements(t *testing.T) {
 	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 1}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)})
-	if r.Standing() != check.Conformant {
-		t.Fatalf("a new one is %s", r.Standing())
-	}
-	r.SchemaVersion = 1
-	if r.Standing() != InPart || !r.Partial() {
-		t.Errorf("it is %s", r.Standing())
+	r.SchemaVersion, r.Revision = 1, 0
+	r.migrate()
+	if r.Verdict != check.Conformant || !r.Partial() || !strings.Contains(r.Sentence(), "do not record untested") {
+		t.Errorf("it is %s: %s", r.Verdict, r.Sentence())
 	}
 }
 

@@ -6,11 +6,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// RequiringComplete returns the report recomputed under --require-complete. Reports below revision 4 keep their verdict.
+// RequiringComplete returns the report recomputed under --require-complete.
 func (r *Report) RequiringComplete() *Report {
 	strict := *r
 	strict.RequireComplete = true
-	return strict.recomputed()
+	return strict.recomputed((*CheckVerdict).Deviations)
 }
 
 // ObjectionLines returns one line for each element of r.Objections. Each explains why the run does not pass although no MUST requirement failed.
@@ -23,6 +23,9 @@ func (r *Report) ObjectionLines() (lines []string) {
 			if i := slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return r.hasReason(&c, o.Reason) }); i >= 0 {
 				line += ": " + r.Checks[i].Reason
 			}
+		}
+		if o.Reason == verdict.Undecided {
+			line = r.undecidedPartLine(&o)
 		}
 		lines = append(lines, visible(line))
 	}
@@ -43,7 +46,7 @@ type Disturbances struct {
 func (r *Report) Disturbances() Disturbances {
 	d := Disturbances{Outages: r.Outages}
 	for i := range r.Checks {
-		if r.wasRetried(&r.Checks[i]) {
+		if len(r.Checks[i].Attempts) > 0 {
 			d.Repeated++
 		}
 	}

@@ -44,9 +44,6 @@ var exemptionByCapability = map[spec.Capability]Exemption{
 // Exemption returns why the requirements that c left untested are out of scope, or "" if they are in scope. The result depends on the check's definition d, the
 // tested implementation, the features that it claims, and the other results.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
-	if r.format().NoReasons {
-		return r.legacyExemption(c, d)
-	}
 	if x := r.singleClusterExemption(c, d); x != "" {
 		return x
 	}

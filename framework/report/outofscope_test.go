@@ -61,10 +61,6 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		if got := r.Exemption(&CheckVerdict{Result: withServiceCIDR(c.cidr, result(spec.AllocUnique, "a", check.NonConformant))}, &c.check); got != "" {
 			t.Errorf("%s: a failure is exempt: %s", name, got)
 		}
-		r.Revision = 1
-		if r.Exemption(v, &c.check) != "" {
-			t.Errorf("%s: exempt in a report of an earlier revision", name)
-		}
 	}
 }
 
@@ -154,7 +150,7 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 				x.OutOfScope = r.Exemption(x, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
 			}
 		}
-		r = r.recomputed()
+		r = r.recomputed((*CheckVerdict).Deviations)
 		if got := profileVerdict(r, spec.ProfileDistribution); got != c.want || r.Verdict != c.want || len(r.Problems()) > 0 {
 			t.Errorf("%s: distribution is %s and the run %s, want %s; %v", name, got, r.Verdict, c.want, r.Problems())
 		}

@@ -38,14 +38,14 @@ type Overview struct {
 // Overview derives the subject, scope, verdict and counts of the report.
 func (r *Report) Overview() Overview {
 	o := Overview{
-		Title: r.Title(), Verdict: r.Standing(), Catalogue: catalogues.Name(r.Catalogue),
+		Title: r.Title(), Verdict: r.Verdict, Catalogue: catalogues.Name(r.Catalogue),
 		Reference: isReference(&r.Candidate), Unverified: catalogues.Version(r.Catalogue) == 0,
 		NewerThanSupported: visible(r.Candidate.NewerThanSupported),
 	}
 	o.Subject, _ = subjectAndEnvironment(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
 	o.Scope, o.ShortScope, o.Core = r.describeScope()
-	if networks := r.describeNetworks(); networks != "" && !r.format().NoScope {
+	if networks := r.describeNetworks(); networks != "" {
 		o.Scope += "; " + networks
 	}
 	for _, v := range slices.Concat(r.Requirements, r.verdictsWithoutResults()) {
@@ -142,7 +142,7 @@ func (r *Report) describeScope() (full, short string, core bool) {
 	}
 	var untested []string
 	for _, p := range r.Profiles {
-		if p.Verdict == check.NotJudged && !r.format().NoScope && !s.Partial() {
+		if p.Verdict == check.NotJudged && !s.Partial() {
 			untested = append(untested, string(p.Profile))
 		}
 	}
@@ -272,8 +272,8 @@ func (r *Report) Sentence() string {
 }
 
 func (r *Report) scopeSentences() (all []words.Phrase) {
-	if r.format().NoUntested {
-		all = append(all, words.Say("old-schema"))
+	if r.caveat != "" {
+		all = append(all, words.Say(r.caveat))
 	}
 	return append(all, words.Say("scope-is", r.Overview().Scope))
 }

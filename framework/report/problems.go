@@ -13,7 +13,6 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
-	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 var (
@@ -27,8 +26,8 @@ func (r *Report) catalogue() *spec.Catalogue {
 }
 
 // Problems returns the inconsistencies of a report, one line each: malformed results, and verdicts or counts that do not
-// follow from the results under the report's own catalogue and rules. With an unknown catalogue nothing can be
-// recomputed, and Overview marks the report as unverified. A report from Build has no problems.
+// follow from the results. The verdicts of a migrated report, or of an unknown catalogue, cannot be recomputed, so they are only
+// compared with each other. A report from Build has no problems.
 func (r *Report) Problems() (problems []error) {
 	bad := func(format string, args ...any) {
 		if len(problems) < maxProblems {
@@ -36,10 +35,13 @@ func (r *Report) Problems() (problems []error) {
 		}
 	}
 	if r.exceedsListLimits() {
-		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, or %d passed cases, the limit", maxItemsPerCheck, bug.MaxPasses)
+		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, the limit", maxItemsPerCheck)
 	}
 	if r.Revision > currentRevision && catalogues.Version(r.Catalogue) > 0 {
 		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, currentRevision, r.SuiteVersion)
+	}
+	if r.hasImpossibleRevision() {
+		bad("catalogue %s was not published with report revision %d", catalogues.Name(r.Catalogue), r.Revision)
 	}
 	catalogue, version := r.catalogue(), catalogues.Version(r.Catalogue)
 	seen := map[[3]string]bool{}
@@ -56,14 +58,13 @@ func (r *Report) Problems() (problems []error) {
 	if len(problems) > 0 {
 		return problems
 	}
-	if version == 0 {
-		return r.validateIDsAndVerdicts(catalogue)
+	if version > 0 && !r.Migrated() {
+		return r.diffDerivedFields(r.recomputed((*CheckVerdict).Deviations))
 	}
-	problems = r.diffDerivedFields(r.recomputed())
-	if len(problems) > 0 && r.followsEarliestRules() {
-		return nil
+	if problems = r.validateIDsAndVerdicts(catalogue); len(problems) > 0 {
+		return problems
 	}
-	return problems
+	return r.contradictions(catalogue)
 }
 
 // validateResult returns an error if the check's result is invalid. The error text is worded to follow the check's name.
@@ -119,20 +120,6 @@ func (r *Report) validateIDsAndVerdicts(catalogue *spec.Catalogue) []error {
 		return []error{fmt.Errorf("the report has an unknown verdict, level, profile or requirement: use conformance %s or later", visible(r.SuiteVersion))}
 	}
 	return nil
-}
-
-// withoutVerdicts returns a copy of the report with only the check results, so that the verdicts can be derived from them again.
-func (r *Report) withoutVerdicts() *Report {
-	fresh := *r
-	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots = Summary{}, nil, nil, nil
-	fresh.StoredExitCode, fresh.Objections = nil, nil
-	fresh.Checks = slices.Clone(r.Checks)
-	for i := range fresh.Checks {
-		c := &fresh.Checks[i]
-		c.Result, c.BlockedBy, c.Effect = *c.found(), nil, ""
-	}
-	fresh.TimeToConsistency = r.summarizeConsistency()
-	return &fresh
 }
 
 // diffDerivedFields returns an error for each field derived from the check results, such as the verdict, that differs between r and want.

@@ -12,7 +12,7 @@ type ProfileVerdict struct {
 	Profile spec.Profile `json:"profile"`
 	// Verdict is the worst verdict of its MUST requirements, ignoring known deviations. It is InPart if none failed but one is untested.
 	Verdict check.Verdict `json:"verdict"`
-	// Requirements counts the profile's requirements by verdict. Its NotApplicable is 0 before revision 1; use Report.NotApplicableOf instead.
+	// Requirements counts the profile's requirements by verdict.
 	Requirements Counts `json:"requirements"`
 	// MustsNotJudged is the number of its applicable MUST requirements that were not tested.
 	MustsNotJudged int `json:"mustsNotJudged,omitempty"`
@@ -32,22 +32,9 @@ func (r *Report) countsToward(p spec.Profile, v *RequirementVerdict) bool {
 // can be tested, such as what kube-proxy does on a node without IPVS.
 var essentialCapabilityByProfile = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}
 
-// ProfileStandings returns r.Profiles, adjusted for display. If the implementation lacks the capability that a profile is about, such as IPVS,
-// the profile is shown as not tested rather than conformant. From revision 2 on, reports already store these verdicts.
-func (r *Report) ProfileStandings() []ProfileVerdict {
-	all := slices.Clone(r.Profiles)
-	for i := range all {
-		p := &all[i]
-		if c, ok := essentialCapabilityByProfile[p.Profile]; ok && !r.Candidate.Has(c) && (p.Verdict == check.Conformant || p.Verdict == InPart) {
-			p.Verdict = check.NotJudged
-		}
-	}
-	return all
-}
-
 // featuresRejectedByAdmission returns the explicitly claimed features that admission control rejects.
 func (r *Report) featuresRejectedByAdmission() (all []spec.Profile) {
-	if r.Candidate.Admission == nil || r.format().NoFacts {
+	if r.Candidate.Admission == nil {
 		return nil
 	}
 	for feature := range r.Candidate.Admission.Refused {
@@ -58,10 +45,9 @@ func (r *Report) featuresRejectedByAdmission() (all []spec.Profile) {
 	return union(all)
 }
 
-// UntestedClaims returns the profiles and optional features that are explicitly claimed but whose essential requirements were not tested. It returns nil for
-// reports below revision 2.
+// UntestedClaims returns the profiles and optional features that are explicitly claimed but whose essential requirements were not tested.
 func (r *Report) UntestedClaims() (all []spec.Profile) {
-	if r.format().NoScope || r.Selection == nil {
+	if r.Selection == nil {
 		return nil
 	}
 	for _, p := range r.Profiles {

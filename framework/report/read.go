@@ -81,5 +81,8 @@ func Decode(data []byte) (*Report, error) {
 	if problems := r.Problems(); len(problems) > 0 {
 		return nil, problems[0]
 	}
+	if r.Migrated() {
+		r.migrate()
+	}
 	return &r, nil
 }

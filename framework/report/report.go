@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -20,8 +22,8 @@ import (
 // Version 2 tells apart what does not apply and what was not judged.
 const SchemaVersion = 2
 
-// currentRevision is the Revision of a new report. Package legacy has the rules of the earlier ones.
-const currentRevision = 6
+// currentRevision is the Revision of a new report. A report with an earlier one is migrated when it is read.
+const currentRevision = 7
 
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
@@ -33,13 +35,13 @@ type Report struct {
 	Seed          int64                 `json:"seed"`
 	// Catalogue is the digest of the requirements that the run judged by, see spec.Digest.
 	Catalogue string `json:"catalogue,omitempty"`
-	// Revision identifies the rules that the derived fields follow, so that a stored report is verified by its own.
+	// Revision identifies the rules that the derived fields follow, which only the current revision can recompute.
 	Revision int `json:"revision,omitempty"`
 	// Submitter is who has the implementation judged.
 	Submitter *Submitter `json:"submitter,omitempty"`
 	// Verdict is the worst verdict over all MUST requirements, known deviations left aside, or one of InPart, AsExpected and Unlisted.
 	Verdict check.Verdict `json:"verdict"`
-	// StoredExitCode is the exit code of the run. Reports below revision 4 have none, so read it with ExitCode.
+	// StoredExitCode is the exit code of the run; see ExitCode.
 	StoredExitCode *int `json:"exitCode,omitempty"`
 	// RequireComplete says that the run may pass only if every selected MUST requirement was tested.
 	RequireComplete bool `json:"requireComplete,omitempty"`
@@ -79,12 +81,13 @@ type Report struct {
 	UnusedExpectations []Expectation `json:"unusedExpectations,omitempty"`
 	// Expectations are the list of known deviations, in the report of a shard only: whether all checks of one pass is decided over all shards.
 	Expectations []Expectation `json:"expectations,omitempty"`
-	// ExpectationsFormat, BuiltInExpectations and FailOnUnexpectedPass are the settings of that list, also in the report of a shard only.
-	ExpectationsFormat   int  `json:"expectationsFormat,omitempty"`
-	BuiltInExpectations  bool `json:"builtInExpectations,omitempty"`
+	// FailOnUnexpectedPass is the setting of that list, also in the report of a shard only.
 	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
 	// ExpectationNotes describe known deviations that have expired, matched nothing, or are built in and passed. They do not affect the verdict.
 	ExpectationNotes []string `json:"expectationNotes,omitempty"`
+	// EntriesToConvert are the lines of the user's entries that accept nothing until `report baseline --update` has converted them.
+	EntriesToConvert []int `json:"entriesToConvert,omitempty"`
+	earlierFields
 }
 
 // Submitter is who answers for an implementation.
@@ -194,10 +197,14 @@ type CheckVerdict struct {
 	OutOfScope Exemption `json:"outOfScope,omitempty"`
 	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
 	BlockedBy map[spec.ID][]spec.ID `json:"blockedBy,omitempty"`
-	// Effect is NonConformant or Unknown if the check keeps the run from passing. Reports below revision 4 do not store it.
+	// Effect is NonConformant or Unknown if the check keeps the run from passing.
 	Effect check.Verdict `json:"effect,omitempty"`
 	// Seed is set if the result comes from an earlier run, see MergeRuns.
 	Seed int64 `json:"seed,omitempty"`
+	// Traffic is set if the check needs nodes to send traffic.
+	Traffic bool `json:"traffic,omitempty"`
+
+	lacksFacts bool // the report does not say how its cases failed
 }
 
 // Run is what Build needs to know of a run besides its results.
@@ -230,21 +237,15 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	r.Parts = countResults(run.Parts, len(results))
-	covered := make([][]check.Verdict, len(run.Expectations.Deviations))
-	effective := run.forResults(results)
-	for _, result := range results {
-		for i := range covered {
-			if run.Expectations.Deviations[i].covers(&result, &run.Candidate) {
-				covered[i] = append(covered[i], result.Verdict)
-			}
-		}
-		r.Checks = append(r.Checks, *NewLive(effective).Judge(result)) // the scope depends on its known deviations
-	}
-	sortChecks(r.Checks)
-	r.reviewExpectations(&run, covered)
 	definitions := sync.OnceValue(func() map[string][]catalogues.Check {
 		return catalogues.CurrentChecks(check.Plan(check.Declarations()).Index())
 	})
+	for _, result := range results {
+		traffic := slices.ContainsFunc(definitions()[result.Check], func(d catalogues.Check) bool { return slices.Contains(d.Needs, spec.DataPlane) })
+		r.Checks = append(r.Checks, CheckVerdict{Result: result, Traffic: traffic})
+	}
+	sortChecks(r.Checks)
+	r.applyExpectations(&run) // before the scope, which depends on known deviations
 	r.exemptChecks(definitions)
 	r.noteMissing(catalogue, definitions)
 	r.conclude(catalogue)
@@ -284,15 +285,9 @@ const (
 
 // ExitCode is the exit code of a run with this report. It is 0 when every applicable MUST is conformant or a known
 // deviation. It is 1 when one is not, or an expected failure passed. It is 2 when none is non-conformant but something
-// is unknown, or nothing was decided.
+// is unknown, or a selected part of the run decided nothing.
 func (r *Report) ExitCode() int {
-	if r.StoredExitCode != nil {
-		return *r.StoredExitCode
-	}
-	if code := verdict.Verdict(r.Verdict).ExitCode(); code != ExitConformant || !r.Interrupted {
-		return code
-	}
-	return ExitUnknown
+	return ptr.Deref(r.StoredExitCode, verdict.Verdict(r.Verdict).ExitCode())
 }
 
 // CutOff is how many checks the end of an interrupted run left without a verdict.
@@ -349,7 +344,7 @@ func (r *Report) verdictOnMusts() string {
 
 // verdictWith is the verdict, with the words that follow "conformant".
 func (r *Report) verdictWith(but string) string {
-	switch r.Standing() {
+	switch r.Verdict {
 	case check.Conformant:
 		return "conformant" + but
 	case InPart:

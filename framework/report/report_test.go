@@ -47,7 +47,8 @@ func TestExitCode(t *testing.T) {
 	known := Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: x*", Reason: "it does", Versions: ">=1.37"}}}
 	inIPVS := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does", ProxyMode: "ipvs"}}}
 	seldom := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it may", Intermittent: true}}}
-	expired := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does", Expires: "2020-01-01"}}}
+	expired := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does", Expires: "2020-01-01", Own: true}}}
+	known.FailOnUnexpectedPass = true
 	for name, c := range map[string]struct {
 		results      []check.Result
 		expectations Expectations
@@ -199,41 +200,15 @@ func TestExpectationsAreValidated(t *testing.T) {
 	}
 }
 
-func TestFailingNamesTheChecksThatAreExpectedToFail(t *testing.T) {
-	list, err := parseExpectations("f.yaml", []byte(`deviations:
-- {requirement: alloc-unique, reason: r, check: "alloc-unique: * twice"}
-- {requirement: alloc-dynamic-in-range, reason: r, versions: ">=1.33"}
-- {requirement: alloc-upper-band-first, reason: r, proxyMode: ipvs}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	checks := []check.Declaration{
-		{Name: "alloc-unique: is given twice", Requirements: []spec.ID{spec.AllocUnique}},
-		{Name: "alloc-unique: is given once", Requirements: []spec.ID{spec.AllocUnique}},
-		{Name: "alloc-ranges: are kept", Requirements: []spec.ID{spec.AllocUpperBandFirst, spec.AllocDynamicInRange}},
-	}
-	for _, c := range []struct {
-		version, mode string
-		want          []string
-	}{
-		{"v1.37.1", "iptables", []string{checks[0].Name, checks[2].Name}},
-		{"v1.31.0", "iptables", []string{checks[0].Name}},
-		{"v1.31.0", "ipvs", []string{checks[0].Name, checks[2].Name}},
-	} {
-		if got := list.Failing(checks, &candidate.Description{Version: c.version, ProxyMode: c.mode}); !slices.Equal(got, c.want) {
-			t.Errorf("%s in mode %s: %q, want %q", c.version, c.mode, got, c.want)
-		}
-	}
-}
-
-func TestKnownListsOnlyTheCandidatesOwnDeviations(t *testing.T) {
-	list := Expectations{Deviations: []Expectation{
-		{Requirement: spec.AllocUnique}, {Requirement: spec.AllocUnique, Check: "*: twice"},
-		{Requirement: spec.AllocDynamicInRange, Universal: true}, {Requirement: spec.AllocDynamicInRange, ProxyMode: "ipvs"},
-		{Requirement: spec.AllocDynamicInRange, Expires: "2020-01-01"},
-	}}
-	known := list.Known(&candidate.Description{Version: "v1.37.1", ProxyMode: "iptables"}, time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC))
-	if len(known) != 1 || !slices.Equal(known[spec.AllocUnique], []string{"*", "*: twice"}) {
+func TestChecksLearnOnlyOfTheDeviationsInForce(t *testing.T) {
+	run := Run{Candidate: candidate.Description{Version: "v1.37.1", ProxyMode: "iptables"}, Started: time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC)}
+	run.Expectations = parseUserExpectations(t, `deviations:
+- {requirement: alloc-unique, reason: r, versions: ">=1.33"}
+- {requirement: alloc-dynamic-in-range, reason: r, versions: "<1.33"}
+- {requirement: alloc-dynamic-in-range, reason: r, expires: 2020-01-01}
+- {requirement: alloc-dynamic-in-range, reason: r, symptom: words}
+- {requirement: alloc-upper-band-first, reason: r, proxyMode: ipvs}`)
+	if known := run.KnownBugs(); len(known) != 1 || known[0].Requirement != spec.AllocUnique {
 		t.Errorf("got %v", known)
 	}
 }

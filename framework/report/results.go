@@ -81,9 +81,9 @@ func (r *Report) mustCounts() Counts {
 	return r.countResults(func(v RequirementVerdict) bool { return v.Level == spec.Must })
 }
 
-// ProfileResults is like ProfileStandings, but counts each blocked requirement as either failed or inconclusive.
+// ProfileResults returns r.Profiles, but counts each blocked requirement as either failed or inconclusive.
 func (r *Report) ProfileResults() []ProfileVerdict {
-	all := r.ProfileStandings()
+	all := slices.Clone(r.Profiles)
 	for i := range all {
 		n := &all[i].Requirements
 		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && r.countsToward(all[i].Profile, &v) }).NonConformant
@@ -103,16 +103,16 @@ func qualifiedResult(v check.Verdict) words.Phrase {
 	return words.Result(v)
 }
 
-// Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from r.Standing() if nothing was tested, or if
+// Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from r.Verdict if nothing was tested, or if
 // the run exits with an error although no check failed.
 func (r *Report) Conclusion() check.Verdict {
 	switch code := r.ExitCode(); {
 	case code != ExitConformant && code != ExitNonConformant:
 		return check.Unknown
-	case code != verdict.Verdict(r.Standing()).ExitCode():
+	case code != verdict.Verdict(r.Verdict).ExitCode():
 		return check.NonConformant
 	}
-	return r.Standing()
+	return r.Verdict
 }
 
 // isPassedQuickRun reports whether this is a --quick run that passed all six headline behaviors (spec.Behaviors), such as traffic policies.
@@ -160,6 +160,8 @@ func (r *Report) grounds() words.Phrase {
 		return words.Say("grounds-undecided", n.Unknown, words.Count("n-tested-musts", tested))
 	case len(r.Objections) > 0 && r.Objections[0].Reason == verdict.SetupFailed:
 		return words.Say("grounds-set-up")
+	case len(r.Objections) > 0 && r.Objections[0].Reason == verdict.Undecided:
+		return words.Say("grounds-untested-part")
 	case len(r.Objections) > 0:
 		return words.Say("grounds-required")
 	case tested == 0:

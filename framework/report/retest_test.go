@@ -104,7 +104,7 @@ func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 }
 
 func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
-	passed, silent := resultWithPassedCases(localDropsID, "a", remoteAnswerOverUDP), remoteAnswerOverTCP
+	passed, silent := resultWithFailedCases(localDropsID, "a"), remoteAnswerOverTCP
 	silent.Observed = bug.NoAnswer
 	stopped := resultWithFailedCases(spec.ProxyHairpin, "b").WithOutcomes([]check.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Evidence: "why"}})
 	for name, c := range map[string]struct {
@@ -132,22 +132,9 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 		}
 		r := Build(run, append(c.other, passed))
 		_, notes := mustUpdateBaseline(t, r, file)
-		if len(r.UnusedExpectations) > 0 != c.unused || strings.Contains(fmt.Sprint(r.ExpectationNotes), "remove it") != c.unused ||
+		if len(r.UnusedExpectations) > 0 != c.unused || strings.Contains(fmt.Sprint(r.ExpectationNotes), "removes it") != c.unused ||
 			strings.Contains(notes, "no longer fails") != c.unused {
 			t.Errorf("%s: the run notes %q, and the update %q", name, r.ExpectationNotes, notes)
-		}
-	}
-}
-
-func TestOnlyTheExperimentOfItsBaselineShowsThatAnEntryMatchesNothing(t *testing.T) {
-	other := resultWithFailedCases(spec.ProxyHairpin, "a")
-	other = other.WithOutcomes([]check.Outcome{{Requirement: spec.ProxyHairpin, State: verdict.Violated}, {Requirement: localDropsID, State: verdict.Held}})
-	for _, smoke := range []bool{false, true} {
-		run := Run{Seed: 1, Selection: &Selection{Quick: true, Smoke: smoke}, Expectations: parseUserExpectations(t, remoteAnswerYAML+"run: {seed: 1, quick: true}\n")}
-		run.Selection.Baseline = &BaselineRun{Experiment: *run.Expectations.Run}
-		notes := Build(run, []check.Result{other}).ExpectationNotes
-		if strings.Contains(fmt.Sprint(notes), "known deviation 1 ") == smoke {
-			t.Errorf("smoke=%t: the run notes %q", smoke, notes)
 		}
 	}
 }
@@ -163,7 +150,7 @@ func TestABaselineRecordsItsWidestRun(t *testing.T) {
 		intermittent bool
 	}{
 		"a new file":            {"", proxy, []check.Result{known}, "run: {seed: 1, quick: true, suite: proxy, ", false},
-		"a wider run":           {"run: {seed: 1, smoke: true} # ours\n" + remoteAnswerYAML, quick, []check.Result{other}, "# ours\nrun: {seed: 1, quick: true, ", false},
+		"a wider run":           {"run: {seed: 1, smoke: true} # ours\n" + remoteAnswerYAML, quick, []check.Result{other}, "run: {seed: 1, quick: true, ", false},
 		"a narrower run":        {"run:\n  seed: 1\n" + remoteAnswerYAML, quick, []check.Result{other}, "run:\n  seed: 1\ndev", false},
 		"another seed":          {"run: {seed: 2}\n" + remoteAnswerYAML, Selection{}, []check.Result{other}, "run: {seed: 2}\n", true},
 		"another suite":         {"run: {seed: 1, quick: true, suite: apischema}\n" + remoteAnswerYAML, proxy, []check.Result{other}, "suite: [apischema, proxy]", false},
@@ -249,7 +236,7 @@ func TestABlockedRequirementIsNotFixedWhileItsCauseShowsElsewhere(t *testing.T) 
 // shrunkFailure returns the result of a generated check that failed the case original, and reports it as the smaller case shrunk.
 func shrunkFailure(shrunk, original bug.Facts) check.Result {
 	r := generatedCheckResult(localDropsID, shrunk)
-	r.Outcomes[0].Observations[0].Similar = []bug.Facts{original}
+	r.Outcomes[0].Observations[0].Similar, r.Outcomes[0].Observations[0].Shrunk = []bug.Facts{original}, true
 	return r
 }
 
@@ -263,29 +250,6 @@ func TestAShrunkFailureIsNotFixedWhileItsOriginalCaseFails(t *testing.T) {
 	for fixed, result := range map[bool]check.Result{true: generatedCheckResult(localDropsID), false: job} {
 		if changes := Changes(first, Build(runStartedAt(2), []check.Result{result})); slices.ContainsFunc(changes, func(c Change) bool { return c.Kind == Fix }) != fixed {
 			t.Errorf("want fixed to be %t: %+v", fixed, changes)
-		}
-	}
-}
-
-func TestAnEntryIsIntermittentIfAJobMayNotRepeatItsCases(t *testing.T) {
-	sampled := func(title string, right, wrong int) check.Result {
-		r := resultWithFailedCases(localDropsID, title, remoteAnswerOverUDP)
-		r.Outcomes[0].Observations[0].Observed.Results = []verdict.Tally{{Backend: "near", Count: right}, {Backend: "far", Count: wrong}}
-		return r
-	}
-	other := bug.Facts{When: "updated=true", From: "pod", To: "clusterIP", Observed: bug.Unbalanced}
-	for name, c := range map[string]struct {
-		results []check.Result
-		want    int
-	}{
-		"one small sample":                {[]check.Result{sampled("a", 1, 1)}, 1},
-		"small samples in two checks":     {[]check.Result{sampled("a", 1, 1), sampled("b", 1, 1)}, 0},
-		"a large sample":                  {[]check.Result{sampled("a", 15, 15)}, 0},
-		"a shrunk case of another kind":   {[]check.Result{shrunkFailure(other, remoteAnswerOverUDP)}, 1},
-		"a shrunk case like its original": {[]check.Result{shrunkFailure(remoteAnswerOverUDP, withSetting(remoteAnswerOverUDP, "highPort"))}, 0},
-	} {
-		if text, _ := mustUpdateBaseline(t, Build(Run{}, c.results), ""); strings.Count(text, "intermittent: true") != c.want {
-			t.Errorf("%s: want %d intermittent entries:\n%s", name, c.want, text)
 		}
 	}
 }

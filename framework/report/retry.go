@@ -35,7 +35,7 @@ func MergeRuns(earlier, later *Report) (*Report, error) {
 	}
 	r.mergeChecks(earlier, later)
 	r.noteMissing(spec.Default(), func() map[string][]catalogues.Check { return catalogues.CurrentChecks(check.Plan(check.All()).Index()) })
-	return r.recomputed(), nil
+	return r.recomputed((*CheckVerdict).Deviations), nil
 }
 
 func (r *Report) isRerunOf(earlier *Report) bool { return r.Selection.RerunOf.Equal(earlier.Started) }
@@ -43,7 +43,7 @@ func (r *Report) isRerunOf(earlier *Report) bool { return r.Selection.RerunOf.Eq
 func checkMergeable(earlier, later *Report) error {
 	for _, r := range []*Report{earlier, later} {
 		switch {
-		case r.Catalogue != spec.Digest() || r.Selection == nil || r.Revision != later.Revision:
+		case r.Catalogue != spec.Digest() || r.Selection == nil || r.Migrated():
 			return fmt.Errorf("one was written by another release, conformance %s", visible(r.SuiteVersion))
 		case r.Selection.ofShard():
 			return errors.New("one is a shard; merge all shards of its run first")
@@ -95,6 +95,7 @@ func mergeSelections(earlier, later *Report) *Selection {
 	}
 	s.Suites, s.Focus, s.Skip = widen(s.Suites, next.Suites), widen(s.Focus, next.Focus), intersection(s.Skip, next.Skip)
 	s.Unasked, s.LeftOut = intersection(s.Unasked, next.Unasked), union(s.LeftOut, next.LeftOut)
+	s.WithoutPods = s.WithoutPods && next.WithoutPods
 	s.Quick, s.Smoke, s.Slow = s.Quick && next.Quick, s.Smoke && next.Smoke, s.Slow || next.Slow
 	return &s
 }
@@ -114,7 +115,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		results[c.Check]++
 	}
 	r.Checks = slices.Clone(later.Checks)
-	m, first := later.newMatcher(), earlier.newMatcher()
+	m, first := later.newRetester(), earlier.newRetester()
 	for _, old := range earlier.Checks {
 		old.Seed = cmp.Or(old.Seed, earlier.Seed)
 		// If each run has just one result for the check, pair them whatever their Service CIDR, which on kind depends on the cluster that ran it.
@@ -140,7 +141,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 
 // whyNotReplaced explains why the later result c does not replace the earlier result, or returns "" if it does. Only a run with the same seed
 // can clear a failure, even one that seems independent of the seed. The rule is strict because the merged report determines an exit code.
-func (m *expectationMatcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
+func (m *retester) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == check.NonConformant:
 	case old.Failure != nil && old.Seed != m.Seed:
@@ -159,7 +160,7 @@ func (m *expectationMatcher) whyNotReplaced(old, c *CheckVerdict, found Experime
 
 // withoutFixedFailures returns the earlier result of a check that this run did not repeat, without its failures if they are now fixed. They
 // count as fixed if the check ran to its end and found them all by chance, and the checks dedicated to those requirements have since passed.
-func (m *expectationMatcher) withoutFixedFailures(old CheckVerdict, first *expectationMatcher) CheckVerdict {
+func (m *retester) withoutFixedFailures(old CheckVerdict, first *retester) CheckVerdict {
 	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
 		return old
 	}

@@ -63,7 +63,7 @@ func (c *CheckVerdict) endedAtKnownDeviation() bool {
 func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
 	worst := check.NotApplicable
 	for _, id := range c.Requirements {
-		if on, x := c.VerdictOn(id), c.For(id).KnownDeviation; isMust(id) && (x == nil || on != check.NonConformant && !x.Inconclusive) {
+		if on, x := c.VerdictOn(id), c.For(id).KnownDeviation; isMust(id) && (x == nil || on != check.NonConformant && c.Failure != nil) {
 			worst = check.Worse(worst, on)
 		}
 	}

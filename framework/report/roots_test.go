@@ -60,6 +60,7 @@ func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 	blockedExcused := Expectations{Deviations: []Expectation{{Requirement: "alloc-b", Reason: "it does"}}}
 	interrupted := result("alloc-b", "x", unknown)
 	interrupted.Reason = check.Interrupted
+	markInterrupted(&interrupted)
 	for name, c := range map[string]struct {
 		levels       map[spec.ID]spec.Level
 		results      []check.Result
@@ -116,10 +117,6 @@ func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 		r := build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-b", "x", between), accepted})
 		if got := verdictsByRequirement(r)["alloc-c"]; got != want {
 			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
-		}
-		r.Revision = 5
-		if got := r.computeVerdicts(c).Outcomes[2][0].Verdict; got != verdict.Blocked {
-			t.Errorf("a report of revision 5 changed to %s", got)
 		}
 	}
 }

@@ -28,6 +28,10 @@ type Selection struct {
 	Smoke bool `json:"smoke,omitempty"`
 	// ExploreSeconds is how long the run tested random sequences of operations (--explore) instead of running the regular checks.
 	ExploreSeconds float64 `json:"exploreSeconds,omitempty"`
+	// WithoutPods is set if the user told the run to start no pods, and so to test no traffic.
+	WithoutPods bool `json:"withoutPods,omitempty"`
+	// OfOneCluster is set in the report of one of a run's clusters, which Merge combines with the others.
+	OfOneCluster bool `json:"ofOneCluster,omitempty"`
 	// Shard is set if this is one shard of a run. MergeShards combines the shards.
 	Shard *Shard `json:"shard,omitempty"`
 	// RerunOf is the start time of the report that --rerun named.
@@ -129,16 +133,10 @@ func (r *Report) list() string {
 	return r.Selection.Expectations
 }
 
-// judged returns how many requirements were tested, as a phrase such as "5 of 7 requirements". It omits the total if the report records none.
+// judged returns how many requirements were tested, as a phrase such as "5 of 7 requirements".
 func (r *Report) judged() string {
 	n := r.Summary.Requirements
-	switch {
-	case !r.format().NoUntested:
-		return words.Say("judged-count-of", n.Decided(), n.Binding()).String()
-	case r.Selection == nil:
-		return words.Say("judged-count", n.Decided()).String()
-	}
-	return words.Say("judged-count-of", n.Decided(), r.Selection.Claimed).String()
+	return words.Say("judged-count-of", n.Decided(), n.Binding()).String()
 }
 
 func (s *Selection) shortRun() words.Phrase {

@@ -45,7 +45,7 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 		"a part that fails":                  {fails, part, Expectations{}, check.NonConformant, 1, "non-conformant"},
 		"a published deviation":              {fails, whole, excused, check.Conformant, 0, "conformant except for 1 known deviation"},
 		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "non-conformant, as mine.yaml expects: 1 failed requirement outside the published known deviations"},
-		"an expected failure that passes":    {passes, whole, excused, Unlisted, 1, "1 known deviation did not occur: update the list"},
+		"an expected failure that passes":    {passes, whole, own, Unlisted, 1, "1 known deviation did not occur: update the list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := *c.selection
@@ -62,18 +62,6 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 				t.Errorf("exit code 1 and no failure in\n%s", junit)
 			}
 		})
-	}
-}
-
-func TestOnlyWhatIsPublishedExcuses(t *testing.T) {
-	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
-	published, err := PublishedExpectations(&what)
-	if err != nil || len(published.Deviations) == 0 {
-		t.Fatalf("%d published deviations, %v", len(published.Deviations), err)
-	}
-	e := Expectations{Deviations: []Expectation{published.Deviations[0], {Requirement: published.Deviations[0].Requirement, Reason: "we say so"}}}
-	if err := e.MarkOwn(&what); err != nil || e.Deviations[0].Own || !e.Deviations[1].Own {
-		t.Errorf("own: %v, %v (%v)", e.Deviations[0].Own, e.Deviations[1].Own, err)
 	}
 }
 

@@ -48,7 +48,7 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 	selection.Shard, selection.Arguments = nil, withoutShardFlags(selection.Arguments)
 	run := Run{
 		SuiteVersion: first.SuiteVersion, Candidate: first.Candidate, Started: first.Started, Seed: first.Seed, Selection: &selection, Submitter: first.Submitter,
-		Expectations: Expectations{Deviations: first.Expectations, Format: first.ExpectationsFormat, BuiltIn: first.BuiltInExpectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass},
+		Expectations: Expectations{Deviations: first.Expectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass},
 	}
 	var end time.Time
 	var clusters []string
@@ -60,6 +60,7 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		if e := s.Started.Add(time.Duration(s.Seconds * float64(time.Second))); e.After(end) {
 			end = e
 		}
+		run.RequireComplete = run.RequireComplete || s.RequireComplete
 		for _, p := range s.Parts[:min(1, len(s.Parts))] {
 			clusters = append(clusters, p.Cluster)
 		}
@@ -98,7 +99,7 @@ func (s ShardReport) validate() error {
 		return fmt.Errorf("%s is the report of a whole run: it can be merged only with other whole runs", s.Path)
 	case s.Selection.Shard.Index < 1 || s.Selection.Shard.Index > s.Selection.Shard.Of:
 		return fmt.Errorf("%s has the invalid shard number %s", s.Path, s.Selection.Shard)
-	case s.Catalogue != spec.Digest():
+	case s.Catalogue != spec.Digest() || s.Migrated():
 		return fmt.Errorf("%s uses a different catalogue from this binary: merge it with conformance %s", s.Path, visible(s.SuiteVersion))
 	case s.Interrupted || s.NotRun > 0:
 		return fmt.Errorf("%s is incomplete, %s did not finish: run shard %s again", s.Path, counted(s.CutOff(), "check"), s.Selection.Shard)
@@ -167,7 +168,7 @@ func (s ShardReport) sharedFields() map[string]json.RawMessage {
 	}
 	add("candidate.", c)
 	add("selection.", selection)
-	add("", map[string]any{"suiteVersion": s.SuiteVersion, "seed": s.Seed, "submitter": s.Submitter, "expectations": s.Expectations, "failOnUnexpectedPass": s.FailOnUnexpectedPass})
+	add("", map[string]any{"suiteVersion": s.SuiteVersion, "seed": s.Seed, "submitter": s.Submitter, "expectations": withoutLines(s.Expectations), "failOnUnexpectedPass": s.FailOnUnexpectedPass})
 	return all
 }
 

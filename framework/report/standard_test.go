@@ -63,7 +63,7 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 }
 
 func TestPassingWhatKubernetesFailsIsNotUnexpected(t *testing.T) {
-	list := Expectations{BuiltIn: true, FailOnUnexpectedPass: true, Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "r", Universal: true}}}
+	list := Expectations{FailOnUnexpectedPass: true, Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "r", Universal: true}}}
 	r := Build(Run{Expectations: list}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)})
 	if r.Verdict != check.Conformant || len(r.ExpectationNotes) > 0 {
 		t.Errorf("%s, notes %q", r.Verdict, r.ExpectationNotes)

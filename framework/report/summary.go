@@ -212,7 +212,7 @@ func (r *Report) profileItems() (items []summaryItem) {
 			continue // the user did not select the untested profiles
 		}
 		var names []words.Phrase
-		for _, p := range r.ProfileStandings() {
+		for _, p := range r.Profiles {
 			if p.Verdict == v && (v == check.NonConformant || r.Selection.names(string(p.Profile))) {
 				names = append(names, r.profileNameWithCaveat(&p))
 			}
@@ -293,7 +293,7 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 			if kind, seen := kinds[id]; !seen || deviationKind(x) < kind {
 				kinds[id] = deviationKind(x)
 			}
-			if !r.format().NoScope && !x.Universal && !x.Own {
+			if x.ProxyMode != "" && !x.Universal && !x.Own {
 				runOnly[id] = true
 			}
 		}

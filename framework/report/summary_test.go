@@ -13,7 +13,7 @@ import (
 )
 
 func TestAHealthyClusterReadsAsAPass(t *testing.T) {
-	known := Expectations{BuiltIn: true, Deviations: []Expectation{
+	known := Expectations{Deviations: []Expectation{
 		{Requirement: spec.AllocUpdateFreesOwn, Class: spec.DeviationBug, Universal: true},
 		{Requirement: spec.APIStatusConditionFields, Class: spec.DeviationIntended, Universal: true},
 		{Requirement: spec.ProxyAffinityTimeout, Class: spec.DeviationBug, ProxyMode: "ipvs"},
@@ -32,7 +32,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	r := Build(Run{Candidate: what, Expectations: known}, results)
 	restart := &r.Checks[slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return c.Requirements[0] == spec.AllocRecordSurvivesRestart })]
 	restart.OutOfScope = r.Exemption(restart, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
-	faces := renderAllFormats(t, r.recomputed())
+	faces := renderAllFormats(t, r.recomputed((*CheckVerdict).Deviations))
 	const want = `verdict: conformant in part, no MUST requirement failed, but not everything was tested (exit code 0)
   band offsets       not tested
   upper band first   passed in part (1 MUST requirement is not fully tested)

@@ -44,7 +44,10 @@ const summaryMargin = 21
 
 // WriteSummary writes the closing lines of a run: the verdict, the six behaviors, each failure in a sentence, and what
 // it would take to test the rest.
-func (r *Report) WriteSummary(w io.Writer, p Palette) {
+func (r *Report) WriteSummary(w io.Writer, p Palette) { r.WriteSummaryExiting(w, p, r.ExitCode()) }
+
+// WriteSummaryExiting is like WriteSummary, for a process that exits with the given code.
+func (r *Report) WriteSummaryExiting(w io.Writer, p Palette, exitCode int) {
 	colours := map[string]string{"good": p.Green, "bad": p.Red, "unknown": p.Yellow}
 	paint := func(class, text string) string {
 		if colours[class] == "" {
@@ -62,12 +65,12 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 			}
 		}
 	}
-	class := map[int]string{ExitConformant: "good", ExitNonConformant: "bad"}[r.ExitCode()]
+	class := map[int]string{ExitConformant: "good", ExitNonConformant: "bad"}[exitCode]
 	grounds, builtIn := r.grounds().String(), r.Candidate.Tier == referenceName
 	if builtIn {
 		grounds += ", on the built-in reference"
 	}
-	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), r.headline().String()), grounds, r.ExitCode())
+	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), r.headline().String()), grounds, exitCode)
 	for _, b := range r.Behaviors() {
 		write(summaryRow{Label: b.Name, Items: []summaryItem{{Text: verbatim(b.String()), Class: b.Class}}})
 	}

@@ -173,7 +173,7 @@ func (r *Report) YAML() ([]byte, error) {
 			out.Profiles[at].Core.add(&v)
 		}
 	}
-	standings := r.ProfileStandings()
+	standings := r.Profiles
 	for _, p := range standings {
 		verdicts[p.Profile] = p.Verdict
 		if p.Profile.Parts() != nil {

@@ -71,13 +71,8 @@ type Selection struct {
 	Shard candidate.Shard `json:"shard,omitzero"`
 	// Beside says that the other shards may be at work on the same candidate.
 	Beside bool `json:"beside,omitempty"`
-	// ExpectedToFail are names of checks that begin first (check.Setup).
-	ExpectedToFail []string `json:"expectedToFail,omitempty"`
 	// Priorities are those of check.Setup.
 	Priorities map[string]int `json:"priorities,omitempty"`
-	// KnownDeviations and KnownSymptoms are those of check.Setup.
-	KnownDeviations map[spec.ID][]string `json:"knownDeviations,omitempty"`
-	KnownSymptoms   map[string][]string  `json:"knownSymptoms,omitempty"`
 	// KnownBugs is that of check.Setup. Its Go type is not a stable API.
 	KnownBugs []bug.Known `json:"knownBugs,omitempty"`
 }
@@ -263,8 +258,8 @@ func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bo
 
 func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version string) check.Setup {
 	setup := check.Setup{
-		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
-		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
+		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
+		RunID: runID, Version: version, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
 	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
 	setup.Explore = s.Explore

@@ -82,7 +82,7 @@ func TestAnInterruptedSecondAttemptIsNone(t *testing.T) {
 	f.pass(resultEvent("a", check.Unknown, true))
 	f.next()
 	e := resultEvent("a", check.Unknown, false)
-	e.Result.Reason = check.Interrupted
+	e.Result.Outcomes = []check.Outcome{{State: verdict.Inconclusive, Reason: verdict.Interrupted}}
 	f.pass(e)
 	f.settle()
 	if len(got) != 1 || got[0].Reason != "of a" {

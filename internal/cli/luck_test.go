@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/report"
@@ -66,8 +65,7 @@ func TestAnEntryStillCoversABrokenPathUnderTheRequirementOfItsCheck(t *testing.T
 	t.Parallel()
 	for seed := 1; seed <= 6; seed++ {
 		out, code := runWithEntries(t, seed, "outside-far-node-port", []string{"proxy-captures-protocol: may*"},
-			"requirement: proxy-captures-protocol, to: nodePort, observed: no-answer",
-			"requirement: proxy-nodeport-reachable, when: {servingEndpoints: one}, observed: no-answer")
+			"requirement: proxy-captures-protocol, to: nodePort, observed: no-answer")
 		if code != 0 {
 			t.Errorf("seed %d: exit code %d:\n%s", seed, code, out)
 		}
@@ -87,12 +85,8 @@ func TestABrokenInvariantDoesNotTakeTheSettingsOfTheCheckThatSeesItFirst(t *test
 			}
 		}
 	}
-	if !slices.Equal(facts, []bug.Facts{{Observed: bug.WrongValue}}) {
+	if !slices.Equal(facts, []bug.Facts{{Observed: bug.WrongValue, Invariant: true}}) {
 		t.Errorf("facts: %+v", facts)
-	}
-	earlier := "requirement: alloc-node-port-upper-band-first, when: {externalTrafficPolicy: Local}, observed: wrong-value"
-	if out, code := runWithEntries(t, 1, fault, focus, earlier); code != 0 {
-		t.Errorf("with the entry of an earlier release, the exit code is %d:\n%s", code, out)
 	}
 }
 
@@ -111,19 +105,6 @@ func TestAProxyThatKeepsEachClientOnOnePodStillReachesItsClusterIP(t *testing.T)
 		if got := violatedRequirements(r); len(r.Checks) != 1 || len(got) > 0 {
 			t.Errorf("seed %d: %d checks fail %v", seed+1, len(r.Checks), got)
 		}
-	}
-}
-
-func TestABaselineCoversACheckThatPanicsOnTheResponseOfAKnownBug(t *testing.T) {
-	t.Parallel()
-	const entry = "requirement: api-spec-preserved, observed: wrong-value"
-	focus := []string{"proxy-externalname-stops-proxying: stops*"}
-	out, code := runWithEntries(t, 1, "patched-ports-by-number", focus, entry)
-	if code != report.ExitUnknown || !strings.Contains(out, "panicked") || strings.Contains(out, "runtime/panic.go") {
-		t.Errorf("without blocks, the exit code is %d:\n%s", code, out)
-	}
-	if out, code := runWithEntries(t, 1, "patched-ports-by-number", focus, entry+", blocks: proxy-externalname-stops-proxying"); code != 0 {
-		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
 

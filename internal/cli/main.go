@@ -42,7 +42,16 @@ func Main() int {
 	terminateOnHangup()
 	ctx, i := startSignalHandler()
 	signalHandler = i
-	err := newRoot().ExecuteContext(ctx)
+	root, out := newRoot(), &checkedStdout{}
+	for cmd, _, _ := root.Find(os.Args[1:]); cmd != nil; cmd = cmd.Parent() {
+		if cmd.GroupID == readingCommands {
+			root.SetOut(out)
+		}
+	}
+	err := root.ExecuteContext(ctx)
+	if out.err != nil {
+		err = harnessError("%w", out.err)
+	}
 	code := report.ExitConformant
 	if err != nil {
 		code = report.ExitUsage // errors from cobra are usage errors
@@ -87,6 +96,9 @@ func terminateOnHangup() {
 	}()
 }
 
+// readingCommands is the group of the commands whose result is what they print. They fail if that is lost.
+const readingCommands = "Commands to read requirements and results:"
+
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "conformance",
@@ -107,7 +119,7 @@ func newRoot() *cobra.Command {
 		return nil
 	}
 	addGroup(root, "Commands to test an implementation:", newRun(), newDoctor(), newInit(), newCertify(), newCleanup())
-	addGroup(root, "Commands to read requirements and results:", newList(), newExplain(), newReport())
+	addGroup(root, readingCommands, newList(), newExplain(), newReport())
 	addGroup(root, "Commands to prepare an environment:", newOutside(), newImage(), newLab())
 	addGroup(root, "Commands for maintainers of this suite:", newSelftest(), newDifferential(), newServe(), newVerify())
 	root.AddCommand(newVersion(), newAgent())

@@ -64,7 +64,8 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 				t.Errorf("law 4: the checks of %s alone pass the behavior %s", id, b.Name)
 			}
 		}
-		whole.Expectations.Deviations = []report.Expectation{{Requirement: id, Symptom: "^another symptom$"}}
+		whole.Expectations.Deviations = []report.Expectation{{Requirement: id}}
+		whole.Expectations.Deviations[0].Observed = "crash"
 		if report.Build(whole, all).ByID()[id].KnownDeviation {
 			t.Errorf("law 5: a known deviation with another symptom covers %s", bug.Name)
 		}

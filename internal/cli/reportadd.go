@@ -54,6 +54,9 @@ func addBundle(out io.Writer, archive, dir, mode string) error {
 	if err != nil {
 		return usage("%s was not added: %w", archive, err)
 	}
+	if e.Report.Migrated() {
+		return usage("%s was not added: an earlier release wrote it, so its verdicts cannot be recomputed; certify again with this one", archive)
+	}
 	all, err := openBundleCollection(dir)
 	if err != nil && !errors.Is(err, collection.ErrEmpty) {
 		return err

@@ -20,7 +20,7 @@ func newReportBadge() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := readReport(args[0])
-			if err == nil && r.Standing() == check.Conformant && isBundle(args[0]) {
+			if err == nil && r.Verdict == check.Conformant && isBundle(args[0]) {
 				_, err = readVerifiedReport(args[0])
 			}
 			if err != nil {

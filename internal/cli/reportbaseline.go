@@ -10,53 +10,50 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 func newReportBaseline() *cobra.Command {
-	var file string
-	var narrow bool
+	var o report.BaselineOptions
 	cmd := &cobra.Command{
-		Use:   "baseline REPORT",
-		Short: "print or update an expectations file that lists a report's failures as known deviations",
-		Long: "Print an expectations file that adds the bugs of a report to the built-in known deviations.\n" +
-			"With it, the failures of that run exit 0 and others exit 1, so use the widest run that you have.\n" +
+		Use:   "baseline REPORT...",
+		Short: "print or update an expectations file that lists the failures of reports",
+		Long: "Print an expectations file that lists the failures of the reports, with one entry for each bug.\n" +
+			"With it, those failures exit 0 and others exit 1, so use the widest run that you have.\n" +
+			"Repeat the run with the same seed, and pass both reports: what differs between them is marked as intermittent.\n" +
 			"The file records the selection and seed of the run, and later runs take that seed.\n" + reportArgumentHelp,
-		Example: `  conformance report baseline conformance-report >baseline.yaml
+		Example: `  conformance report baseline first second >baseline.yaml
   conformance run --tier cluster --expectations baseline.yaml
-  conformance report baseline conformance-report --update baseline.yaml`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return usage("specify one report")
+  conformance report baseline conformance-report --update baseline.yaml --prune`,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) == 0 {
+				return usage("specify at least one report")
 			}
-			if narrow && file == "" {
-				return usage("--narrow needs --update FILE")
+			if (o.Narrow || o.Prune) && o.Name == "" {
+				return usage("--narrow and --prune need --update FILE")
 			}
-			var old []byte
-			if file != "" {
-				var err error
-				if old, err = yamlfile.ReadFile(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if o.Name != "" {
+				if o.Text, err = yamlfile.ReadFile(o.Name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return usage("--update: %w", err)
 				}
 			}
-			r, err := readReport(args[0])
-			if err != nil {
-				return usage("%w", err)
+			reports := make([]*report.Report, len(args))
+			for i, path := range args {
+				if reports[i], err = readReport(path); err != nil {
+					return usage("%w", err)
+				}
 			}
-			update := r.UpdateBaseline
-			if narrow {
-				update = r.NarrowBaseline
-			}
-			text, notes, err := update(file, old)
+			text, notes, err := report.Baseline(o, reports...)
 			switch {
 			case err != nil:
-			case file == "":
+			case o.Name == "":
 				_, err = cmd.OutOrStdout().Write(text)
-			case bytes.Equal(text, old):
-				notes = append(notes, file+" is unchanged")
+			case bytes.Equal(text, o.Text):
+				notes = append(notes, o.Name+" is unchanged")
 			default:
-				notes, err = append(notes, "wrote "+file), rewriteFile(file, text)
+				notes, err = append(notes, "wrote "+o.Name), rewriteFile(o.Name, text)
 			}
 			if err != nil {
 				return usage("%w", err)
@@ -67,8 +64,9 @@ func newReportBaseline() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&file, "update", "", "add the bugs to this `file` and convert its old entries, keeping reasons and comments")
-	cmd.Flags().BoolVar(&narrow, "narrow", false, "with --update, also narrow the entries that cover cases which passed; use your widest run")
+	cmd.Flags().StringVar(&o.Name, "update", "", "add the failures to this `file` and convert its old entries, keeping reasons and comments")
+	cmd.Flags().BoolVar(&o.Prune, "prune", false, "with --update, also remove the failures that ran again and did not occur")
+	cmd.Flags().BoolVar(&o.Narrow, "narrow", false, "with --update, also convert the entries that you wrote to lists of the failures that they accept")
 	return cmd
 }
 

@@ -68,7 +68,7 @@ with the same seed, and is shown as a retry. Merged runs are at best conformant 
 				err = errors.Join(err, copyLogs(filepath.Join(s.Path, report.LogsFolder), out, report.LogsOf(s.Selection.Shard.Shard), merged.Ended))
 			}
 			c.Out, c.Palette = cmd.OutOrStdout(), paletteFor(isTerminal(cmd.OutOrStdout()))
-			return exitErrorFor(cmd.Context(), merged, errors.Join(err, c.Finish(folder, merged)))
+			return exitErrorFor(cmd.Context(), merged, errors.Join(err, c.Finish(folder, merged, err != nil)))
 		},
 	}
 	cmd.Flags().BoolVar(&c.RequireComplete, "require-complete", false, "exit 2 if a selected MUST requirement was not tested in any report")

@@ -31,7 +31,8 @@ func newRun() *cobra.Command {
 Exit codes:
   0   every MUST requirement that was tested passed or is a known deviation
   1   a MUST requirement failed, or a known deviation passed with --fail-on-unexpected-pass or in an entry without "observed"
-  2   inconclusive: a MUST requirement could not be decided, the run was interrupted, nothing was tested, or --require-complete is not met
+  2   inconclusive: a MUST requirement could not be decided, the run was interrupted, a selected suite or --focus was not tested,
+      or --require-complete is not met
   64  invalid usage or configuration
   70  internal error`,
 		Example: `  conformance run --tier kind                                            # create kind clusters and test them
@@ -181,6 +182,7 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 		return nil, err
 	}
 	c := f.Config
+	c.WithoutPods = f.cluster.policy.baseImage == noBaseImage
 	if err := f.selectChecks(&c); err != nil {
 		return nil, usage("%w", err)
 	}

@@ -2,69 +2,44 @@ package cli
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/selfcheck/baselines"
-	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 )
 
 func newSelftestBaselines() *cobra.Command {
 	var t baselines.Trial
-	var names []string
-	var sample, sets, jobs int
-	var keep, file, suite string
+	var sample, pairs, jobs int
+	var keep, file string
+	var quick bool
 	cmd := &cobra.Command{
 		Use:   "baselines",
-		Short: "verify that a baseline holds under other seeds, and covers no second bug",
-		Long: `For each of some random faults that fail a MUST, half of them in traffic: run its suite, write a baseline, and use it with two other
-seeds and with a second fault. The exit code is 1 unless 99% stay green, the median baseline has at most three entries, and every
-second fault of another requirement turns the run red.
+		Short: "measure whether baselines keep jobs green, and whether they hide other bugs",
+		Long: `Measure baselines with random faults of the reference. Each flag asks for one measurement, which exits 1 below its threshold.
 
-Four other measurements each replace that one:
-  --jobs N             Sets of three faults, with the baseline of a full run. --smoke, --quick and a full run must all be green
-                       and call nothing fixed, and a fourth fault must be red wherever it changes a result.
-  --sample 0           Only the pairs of faults of one requirement. 90% must be red.
-  --sets N             Sets of five traffic faults. 94% must be green on another seed, and 96% red with a sixth fault that fails
-                       a case which passed before.
-  --expectations FILE  Every traffic fault, or a sample, under that file. 95% must stay red; the others are listed.`,
-		Example: "  conformance selftest baselines --sample 100 --seed 1",
+  --jobs N             Sets of three faults, with a baseline from two full runs. In 85%, --smoke, --quick and a full run must all exit 0.
+  --pairs N            The baseline of one fault, and a second fault of the same requirement. 90% must not exit 0.
+  --expectations FILE  Every traffic fault, or a sample, under that file. 95% must still exit 1; the others are listed.`,
+		Example: "  conformance selftest baselines --jobs 30 --pairs 60 --seed 1",
 		Args:    rejectArguments,
 	}
-	cmd.Flags().IntVar(&sample, "sample", 10, "number of faults")
-	cmd.Flags().Uint64Var(&t.Seed, "seed", 1, "seed of the sample and of the first run")
-	cmd.Flags().IntVar(&t.Pairs, "pairs", 20, "number of faults that also get a second fault of the same requirement")
-	cmd.Flags().StringSliceVar(&names, "fault", nil, "faults to try in place of a sample")
-	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new subdirectory of this `directory`")
-	cmd.Flags().IntVar(&sets, "sets", 0, "number of sets of five traffic faults")
+	cmd.Flags().Uint64Var(&t.Seed, "seed", 1, "seed of the sample and of the runs")
 	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of sets of three faults to try in the jobs of a CI system")
-	cmd.Flags().StringVar(&suite, "suite", "", "with --jobs, limit the faults and the runs to this `suite`")
+	cmd.Flags().IntVar(&pairs, "pairs", 0, "number of pairs of faults of one requirement")
 	cmd.Flags().StringVar(&file, "expectations", "", "list the traffic faults that this `file` hides")
-	cmd.Flags().BoolVar(&t.Quick, "quick", false, "run only the checks of --quick")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o, err := (&selftestFlags{faults: names, parallel: 1}).options()
-		switch {
-		case err != nil:
-			return err
-		case sample < 0 || sets < 0 || t.Seed < 1:
-			return usage("--seed must be at least 1, and --sample and --sets at least 0")
-		case jobs < 0 || jobs > 0 && (sets > 0 || t.Quick || file != "" || len(names) > 0 || cmd.Flags().Changed("sample")):
-			return usage("--jobs needs a positive number, and draws its own faults; omit --sets, --quick, --expectations, --fault and --sample")
-		case suite != "" && (jobs == 0 || len(t.Checks(suite)) == 0):
-			return usage("--suite needs --jobs, and one of allocation, apischema and proxy")
-		case sets > 0 && (file != "" || len(names) > 0 || cmd.Flags().Changed("sample")):
-			return usage("--sets draws its own faults; omit --expectations, --fault and --sample")
-		case len(names) > 0:
-			sample = len(o.Faults)
-		case file != "":
-			o.Faults = baselines.InTraffic(baselines.Shuffled(t.Seed))
-			if cmd.Flags().Changed("sample") {
-				o.Faults = o.Faults[:min(sample, len(o.Faults))]
-			}
-		default:
-			o.Faults = baselines.Shuffled(t.Seed)
+	cmd.Flags().IntVar(&sample, "sample", 0, "with --expectations, the number of faults (default all)")
+	cmd.Flags().BoolVar(&quick, "quick", false, "with --pairs or --expectations, run only the checks of --quick")
+	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new subdirectory of this `directory`")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if min(sample, pairs, jobs) < 0 || t.Seed < 1 || pairs+jobs == 0 && file == "" {
+			return usage("specify a positive number for --jobs or --pairs, or --expectations; --seed must be at least 1")
+		}
+		if _, err := report.ReadExpectations(file); err != nil && file != "" {
+			return usage("%w", err)
 		}
 		if t.Program, err = os.Executable(); err != nil {
 			return harnessError("%w", err)
@@ -72,39 +47,37 @@ Four other measurements each replace that one:
 		if t.Dir, err = os.MkdirTemp(keep, "baselines-"); err != nil {
 			return usage("%w; name an existing directory with --keep", err)
 		}
-		t.Out = cmd.OutOrStdout()
 		if keep == "" {
 			defer os.RemoveAll(t.Dir)
 		}
-		if t.Quick && len(names) == 0 && (sets > 0 || file != "") {
-			var checks []string
-			for _, d := range t.Checks("proxy") {
-				checks = append(checks, d.Name)
+		t.Out, t.Flags = cmd.OutOrStdout(), []string{fmt.Sprint("--quick=", quick)}
+		ctx, faults := cmd.Context(), baselines.Shuffled(t.Seed)
+		if sample > 0 {
+			faults = faults[:min(2*sample, len(faults))] // every other one is a traffic fault
+		}
+		for _, m := range []struct {
+			asked   bool
+			label   string
+			percent int
+			measure func() (baselines.Score, error)
+		}{
+			{jobs > 0, "green in all three jobs", 85, func() (baselines.Score, error) { return t.Jobs(ctx, jobs) }},
+			{pairs > 0, "red with a second fault of the same requirement", 90, func() (baselines.Score, error) { return t.Pairs(ctx, pairs) }},
+			{file != "", "red under " + file, 95, func() (baselines.Score, error) { return t.Hidden(ctx, file, faults) }},
+		} {
+			if !m.asked {
+				continue
 			}
-			t.Unreached, err = selftest.Unreached(cmd.Context(), []string{t.Program, "selftest", "worker"}, checks)
-		}
-		var ok bool
-		switch {
-		case err != nil:
-		case jobs > 0:
-			ok, err = t.Jobs(cmd.Context(), jobs, suite)
-		case sets > 0:
-			ok, err = t.Sets(cmd.Context(), sets)
-		case file != "":
-			if _, err := report.ReadExpectations(file); err != nil {
-				return usage("%w", err)
+			score, failure := m.measure()
+			if failure != nil {
+				return cmp.Or(errorIfInterrupted(ctx, failure), harnessError("%w", failure))
 			}
-			ok, err = t.Hidden(cmd.Context(), file, o.Faults)
-		default:
-			ok, err = t.Run(cmd.Context(), o.Faults, sample)
+			fmt.Fprintf(t.Out, "%s: %s\n", m.label, score)
+			if 100*score.Good < m.percent*score.Of {
+				err = &exitError{code: report.ExitNonConformant}
+			}
 		}
-		if err != nil {
-			return cmp.Or(errorIfInterrupted(cmd.Context(), err), harnessError("%w", err))
-		}
-		if !ok {
-			return &exitError{code: report.ExitNonConformant}
-		}
-		return nil
+		return err
 	}
 	return cmd
 }

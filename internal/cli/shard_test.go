@@ -160,7 +160,6 @@ func normalizedReport(t *testing.T, reportDir string) []byte {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
-		c.Passed.Terms, c.Passed.Masks = "", "" // clear these fields, because they vary with the addresses that a run happens to reuse
 		for k := range c.Outcomes {
 			o := &c.Outcomes[k]
 			o.Evidence, o.Cases, o.Observations, o.Context = "", nil, nil, nil

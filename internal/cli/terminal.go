@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"io"
 	"os"
 
@@ -18,6 +19,17 @@ func paletteFor(terminal bool) report.Palette {
 }
 
 func isTerminal(out io.Writer) bool {
-	file, ok := out.(*os.File)
+	file, ok := out.(interface{ Fd() uintptr })
 	return ok && term.IsTerminal(int(file.Fd())) && os.Getenv("TERM") != "dumb"
 }
+
+// checkedStdout is the standard output, and remembers the first write that failed.
+type checkedStdout struct{ err error }
+
+func (w *checkedStdout) Write(data []byte) (int, error) {
+	n, err := os.Stdout.Write(data)
+	w.err = cmp.Or(w.err, err)
+	return n, err
+}
+
+func (w *checkedStdout) Fd() uintptr { return os.Stdout.Fd() }

@@ -35,16 +35,13 @@ type batchMember struct {
 }
 
 // continuesTo reports whether m should run m.States[index]. An epilogue (extra states after the planned change) runs only if all earlier
-// probes passed. As an exception, an epilogue that deletes the Service still runs if only SHOULD requirements or known deviations failed.
+// probes passed, unless it deletes the Service.
 func (m *batchMember) continuesTo(index int) bool {
 	switch {
 	case index >= len(m.States) || m.rejected:
 		return false
 	case m.States[index].Epilogue && len(m.failedProbes) > 0:
-		return !slices.ContainsFunc(m.findings, func(f finding) bool {
-			return spec.Default().Get(f.requirement).Level == spec.Must && !f.isKnownDeviation()
-		}) &&
-			slices.ContainsFunc(m.States[index:], func(s scenario.State) bool { return s.Service(0) == nil })
+		return slices.ContainsFunc(m.States[index:], func(s scenario.State) bool { return s.Service(0) == nil })
 	}
 	return !m.stopped
 }
@@ -60,9 +57,9 @@ func (m *batchMember) shouldSend(state *scenario.State, p scenario.Probe) bool {
 	return !m.stopped
 }
 
-// failedIPHandover reports whether passing a cluster IP from a deleted Service to a new one has failed, other than as a known deviation.
+// failedIPHandover reports whether passing a cluster IP from a deleted Service to a new one has failed.
 func (m *batchMember) failedIPHandover() bool {
-	return slices.ContainsFunc(m.findings, func(f finding) bool { return f.requirement == spec.ProxyServiceRemoved && !f.isKnownDeviation() })
+	return slices.ContainsFunc(m.findings, func(f finding) bool { return f.requirement == spec.ProxyServiceRemoved })
 }
 
 // describeDeletion describes how the state at index deletes or re-creates the Service under test (ID 0). It returns "" for an update or the first creation.

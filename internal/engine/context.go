@@ -12,7 +12,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
-	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -42,27 +41,6 @@ func (t *probeTrial) addScenarioDetails(c verdict.Case, index int, broken spec.I
 		c.Step = "the objects are changed"
 	}
 	return c
-}
-
-// hiddenSettings returns the settings of t.States[:index+1] that the stored Service and endpoints do not show, such as a proxy restart.
-func (t *probeTrial) hiddenSettings(index int) (s bug.Settings) {
-	s.Flag("timedSession", t.session != nil)
-	for _, state := range t.States[:index+1] {
-		s.Flag("services", slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.ID != t.probe.Service }))
-		s.Flag("prefixName", slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.PrefixName }))
-		s.Flag("slicesDeletedFirst", state.SlicesFirst)
-		s.Flag("idle", state.IdleSeconds > 0)
-		s.Flag("proxyRestarted", state.Node.Restart)
-		s.Flag("nodeRemoved", state.Node.Absent)
-		s.Flag("nodeZoneChanged", state.Node.Moved)
-		s.Flag("nodeAddressAdded", state.Node.SecondAddress)
-		if v := state.Service(t.probe.Service); v != nil {
-			s.Flag("inheritedAddress", v.Inherits != nil)
-			s.Flag("fixedPort", slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Number != 0 }))
-			s.Flag("fixedTargetPort", slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Target != 0 }))
-		}
-	}
-	return s
 }
 
 // reportContextOf returns what the report shows beside f: the objects and steps of its scenario, and the settings without which the

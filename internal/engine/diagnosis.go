@@ -17,7 +17,7 @@ import (
 )
 
 // diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. Grouping never files a failed MUST under a SHOULD. The
-// grouped probes stay in the report and are later compared with the known deviations, except those that repeat a known failure of a control Service.
+// grouped probes stay in the report and are later compared with the known deviations.
 type diagnosis struct {
 	*Stage
 	deadline time.Time         // when all shrinking must end; zero disables shrinking
@@ -30,8 +30,8 @@ type failureCause struct {
 	finding
 	originalFinding finding
 	knownDeviation  bool
-	// explainedProbes describes the other failed probes that this cause explains.
-	explainedProbes []bug.Facts
+	// failedProbes describes all failed probes that this cause explains, as they were first seen.
+	failedProbes []bug.Facts
 }
 
 // explains reports whether the failed probe f probably comes from the same bug as c, so that f need not be shrunk or reported separately. With
@@ -42,7 +42,7 @@ func (c *failureCause) explains(f *finding, allServicesUnderTest bool) bool {
 	case c.requirementLevel() < f.requirementLevel() || f.isKnownDeviation():
 		return false
 	case c.knownDeviation:
-		return check.KnownBug(c.requirement, f.reportedCase.Facts) || c.invalidates(f)
+		return check.KnownBug(c.requirement, f.reportedCase.Facts)
 	case c.isControl:
 		return c.isControlOf(f)
 	case f.isControl:
@@ -58,11 +58,6 @@ func (c *failureCause) isControlOf(f *finding) bool {
 	return c.isControl && (c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack))
 }
 
-// invalidates reports whether c is a known deviation on a plain control Service, and f has the same symptom. If so, f says nothing about its own Service.
-func (c *failureCause) invalidates(f *finding) bool {
-	return c.knownDeviation && c.isControlOf(f) && c.reportedCase.Facts.Observed == f.reportedCase.Facts.Observed
-}
-
 // groupByCause assigns each failed probe to a cause. It calls shrinkAndAssign for the probes that no earlier cause explains.
 func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (finding, bool)) (causes []*failureCause) {
 	for done, f := range all {
@@ -74,14 +69,12 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (
 				check.Record("only an external IP deviates from "+string(f.requirement), "%s", named.message)
 				continue
 			}
-			if k := slices.IndexFunc(causes, func(c *failureCause) bool { return c.knownDeviation && c.explains(&named, inHistory) }); k >= 0 && named.reduction == naming.PassesAlone {
-				named.requirement = causes[k].requirement
-			}
 			i, causes = len(causes), append(causes, &failureCause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
+			if facts := named.reportedCase.Facts; bug.Level(facts.Breaks) > bug.Level(f.reportedCase.Facts.Breaks) { // shrinking met a worse bug
+				causes[i].failedProbes = []bug.Facts{facts}
+			}
 		}
-		if c := causes[i]; f.reportedCase.Facts != c.reportedCase.Facts && !c.invalidates(&f) {
-			c.explainedProbes = bug.Add(c.explainedProbes, f.reportedCase.Facts)
-		}
+		causes[i].failedProbes = bug.Add(causes[i].failedProbes, f.reportedCase.Facts)
 	}
 	return causes
 }
@@ -89,8 +82,7 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (
 // absorbs reports whether the later cause should be merged into c, because the later cause breaks the same requirement as c or is a side effect of c.
 func (c *failureCause) absorbs(later *failureCause) bool {
 	sideEffect := !c.knownDeviation && (c.requirement == later.earlierFailedRequirement || later.reduction == naming.PassesAlone)
-	// If the later requirement has a known deviation that names no specific bug, do not merge: the report compares each failure with its symptom.
-	return c.knownDeviation == later.knownDeviation && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
+	return c.knownDeviation == later.knownDeviation && bug.Same(c.requirement, later.requirement, sideEffect)
 }
 
 // mergeCauses leaves one cause for each bug, with the known deviations last.
@@ -102,8 +94,8 @@ func mergeCauses(causes []*failureCause) (merged []*failureCause) {
 			case i < 0:
 				merged = append(merged, c)
 			default:
-				for _, facts := range append(c.explainedProbes, c.reportedCase.Facts) {
-					merged[i].explainedProbes = bug.Add(merged[i].explainedProbes, facts)
+				for _, facts := range c.failedProbes {
+					merged[i].failedProbes = bug.Add(merged[i].failedProbes, facts)
 				}
 			}
 		}
@@ -135,7 +127,8 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 		return cmp.Or(b.requirementLevel()-a.requirementLevel(), a.phaseIndex()-b.phaseIndex(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
 	})
 	for _, c := range mergeCauses(groupByCause(all, st.runsHistories, func(f finding) (finding, bool) { return d.shrinkAndAssign(ctx, f) })) {
-		c.reportedCase.Similar = c.explainedProbes
+		c.reportedCase.Shrunk = !slices.Contains(c.failedProbes, c.reportedCase.Facts)
+		c.reportedCase.Similar = slices.DeleteFunc(c.failedProbes, func(f bug.Facts) bool { return f == c.reportedCase.Facts })
 		r := check.Finding{
 			Requirement: c.requirement, Message: c.message, Uses: featuresOf(c.scenario), Observations: []verdict.Case{c.reportedCase},
 			Commands: append(st.env.Commands(0, c.scenario), fmt.Sprintf("# then connect %s", lastProbe(c.scenario))),

@@ -37,25 +37,10 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 		}
 		for i, f := range c.probes {
 			if !slices.ContainsFunc(causes, func(c *failureCause) bool {
-				return slices.Contains(c.explainedProbes, f.reportedCase.Facts) && c.requirementLevel() >= f.requirementLevel()
+				return slices.Contains(c.failedProbes, f.reportedCase.Facts) && c.requirementLevel() >= f.requirementLevel()
 			}) {
 				t.Errorf("%s: probe %d is lost", name, i)
 			}
-		}
-	}
-}
-
-func TestAKnownFailureOfAControlExplainsNoOtherResult(t *testing.T) {
-	probe := func(observed string) finding {
-		f := finding{requirement: spec.ProxyClusterIPReachable, scenario: coverage.PlainIn("4", false)}
-		f.reportedCase.Facts.Observed = observed
-		return f
-	}
-	controlCause := failureCause{finding: probe(bug.NoAnswer), knownDeviation: true}
-	controlCause.isControl = true
-	for observed, want := range map[string]bool{bug.NoAnswer: true, bug.AffinityLost: false, bug.RemoteEndpoint: false} {
-		if got := controlCause.explains(new(probe(observed)), false); got != want {
-			t.Errorf("explains %s: %t", observed, got)
 		}
 	}
 }

@@ -65,8 +65,7 @@ func (d *diagnosis) assignRequirement(f finding) (finding, bool) {
 
 // isKnownDeviation reports whether a finding, without shrinking, would be reported as a known deviation of the implementation.
 func (f *finding) isKnownDeviation() bool {
-	id := naming.OutsideCore(lastProbe(f.scenario), f.requirement)
-	return check.KnownInAnyForm(id) || check.KnownBug(id, f.reportedCase.Facts)
+	return check.KnownBug(naming.OutsideCore(lastProbe(f.scenario), f.requirement), f.reportedCase.Facts)
 }
 
 // showsNoEndpoints reports whether the proxy acted as if the Service had no endpoints: nothing answered, or the health check gave 503.

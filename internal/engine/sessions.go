@@ -9,7 +9,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -89,25 +88,15 @@ func (st *Stage) followSessions(trials []probeTrial, seen []check.Observation, o
 	if len(again) == 0 {
 		return
 	}
-	if st.sawLostAffinity {
+	if st.sawLostAffinity { // other clients lost their sessions without any change, so a move does not show that the change caused it
 		for _, i := range moved {
-			attributeToLostAffinity(&seen[i].Case.Facts, trials[i].requirementBrokenByMove)
+			seen[i].Case.Facts.Observed = bug.AffinityLost
 		}
 	}
 	for k, o := range observe(again) { // resend; if the probe now fails outright, report that failure instead of the change of backend
 		if hasFailed(o) {
 			seen[moved[k]], trials[moved[k]].requirementBrokenByMove = o, ""
 		}
-	}
-}
-
-// attributeToLostAffinity is for a client that moved in a check where others lost their sessions without any change. The move then does not show that
-// the change caused it, so a known deviation that loses sessions covers it too.
-func attributeToLostAffinity(move *bug.Facts, broken spec.ID) {
-	lost := *move
-	lost.Observed = bug.AffinityLost
-	if !check.KnownBug(broken, *move) && check.KnownBug(broken, lost) {
-		*move = lost
 	}
 }
 

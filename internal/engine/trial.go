@@ -57,7 +57,7 @@ func (t *probeTrial) isKnownToBreak(id spec.ID) bool {
 func (t *probeTrial) showsKnownBug(o check.Observation) bool {
 	id := t.brokenRequirement(o.Outcomes)
 	o.Case.Facts.Breaks = id
-	return !t.isControl && id != "" && o.Known(naming.OutsideCore(t.probe, id))
+	return !t.isControl && id != "" && check.KnownBug(naming.OutsideCore(t.probe, id), o.Case.Facts)
 }
 
 func casesOf(trials []probeTrial) []check.Case {
@@ -111,7 +111,7 @@ func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows
 			}
 			t.Case = check.Case{
 				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected,
-				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want, Circumstances: t.hiddenSettings(index),
+				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want,
 			}
 			trials = append(trials, t)
 		}

@@ -23,10 +23,7 @@ type skippedCheck struct {
 
 // isSkipJustified reports whether c's reason for being "not applicable" is true, given the check's definition d and the claimed features.
 func (a *resultVerifier) isSkipJustified(c *report.CheckVerdict, d *catalogues.Check) bool {
-	if code := c.Recorded()[0].Reason; code != "" && !formatOf(a.Report).NoReasons {
-		return skippedCheck{a, c, d, nil}.isReasonCodeTrue(code)
-	}
-	return a.isSkipJustifiedByText(c, d)
+	return skippedCheck{a, c, d, nil}.isReasonCodeTrue(c.Recorded()[0].Reason)
 }
 
 // isReasonCodeTrue reports whether the "not applicable" reason code is true for some version, feature or CIDR that it could refer to.

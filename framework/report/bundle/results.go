@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
@@ -48,7 +47,6 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 		a.addFinding("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)
 		return a.findings, nil
 	}
-	a.findings = formatOf(r).Mismatches(catalogues.Version(r.Catalogue))
 	for _, feature := range r.Candidate.Unserved {
 		if a.claim.ListsFeature(feature) || !slices.Contains(check.ProbedFeatures(), feature) {
 			a.addFinding("feature %s was left out as not served, but the claim requires it", feature)
@@ -60,8 +58,8 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	if r.Selection != nil && !r.Selection.Partial() && !r.Interrupted && r.NotRun == 0 {
 		a.verifyCompleteness()
 	}
-	if outdated := r.Outdated(); len(outdated) > 0 {
-		notes = append(notes, "today's rules would not grant all of its verdicts: "+strings.Join(truncateFindings(outdated), "; "))
+	if r.Migrated() {
+		notes = append(notes, "an earlier release wrote it, so its verdicts were compared with each other, but not recomputed")
 	}
 	if a.unverifiableCount > 0 {
 		notes = append(notes, fmt.Sprintf("\"not applicable\" results that fit the claim, but that only repeating the run can confirm: %d", a.unverifiableCount))
@@ -81,6 +79,7 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 		a.addFinding("check %q has a different suite or different requirements in the catalogue", c.Check)
 	case !isEmptyOrContains(a.selection.ClaimedSuites, c.Suite):
 		a.addFinding("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
+	case a.Migrated(): // the other rules are those of the current revision
 	case c.Verdict == check.NotApplicable:
 		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.isSkipJustified(c, &d) }) {
 			a.addFinding("check %q is not applicable for a reason that does not follow from the claim: %s", c.DisplayName(), c.Reason)
@@ -92,7 +91,7 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 	case c.Failure != nil && len(c.Failure.Violated) > 0 && !slices.ContainsFunc(c.Failure.Violated, func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }):
 		a.addFinding("check %q failed without violating any of its requirements", c.DisplayName())
 	}
-	if c.OutOfScope != "" && !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.Exemption(c, &d) == c.OutOfScope }) {
+	if c.OutOfScope != "" && !a.Migrated() && !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.Exemption(c, &d) == c.OutOfScope }) {
 		a.addFinding("check %q is out of scope for a reason that does not follow from the catalogue and the cluster: %s", c.DisplayName(), c.OutOfScope)
 	}
 	for _, x := range c.Deviations() {
@@ -122,26 +121,21 @@ func isEmptyOrContains[T comparable](claim []T, name T) bool {
 	return len(claim) == 0 || slices.Contains(claim, name)
 }
 
-// isPublishedDeviation reports whether the known deviation x was built into the report's catalogue, and covers the failure of c.
+// isPublishedDeviation reports whether the known deviation x was built into the report's catalogue, and applies to check c. report.Decode has
+// already matched it with the failed cases.
 func (a *resultVerifier) isPublishedDeviation(c *report.CheckVerdict, x report.Expectation) bool {
-	x.Expires = "" // built-in entries do not expire
 	q := a.index.Requirements.Get(x.Requirement)
-	if q == nil || c.Failure == nil {
+	if q == nil || c.Failure == nil || x.Listed || !x.AppliesTo(&a.Candidate) {
 		return false
 	}
-	if x.Universal && formatOf(a.Report).NoSymptoms {
-		return a.kubernetesFailsByDefault(c)
-	}
-	if x.Universal { // report.Decode has already matched the entry's symptom against the failure
-		return c.CoveredBy(&x, &a.Candidate, a.Started) && slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
-			return d.Default() && d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Symptom == x.Symptom && d.Pattern == x.Pattern
-		})
-	}
-	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode, Symptom: x.Symptom, Pattern: x.Pattern}
+	implementation := a.Candidate.Implementation
 	if q.Part() == spec.DataPlanePart {
-		entry.Implementation = a.Candidate.DataPlane.Name
+		implementation = a.Candidate.DataPlane.Name
 	}
-	return slices.Contains(a.index.Deviations, entry) && c.CoveredBy(&x, &a.Candidate, a.Started)
+	return slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
+		return d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Pattern == x.Pattern &&
+			(x.Universal && d.Default() || d.Implementation == implementation && d.ProxyMode == x.ProxyMode && !x.Universal)
+	})
 }
 
 func (a *resultVerifier) verifyCompleteness() {

@@ -170,7 +170,7 @@ func verifySelection(r *report.Report) (findings []string) {
 // verifyDeviations reports the known deviations that a plain run accepts but a certificate does not.
 func verifyDeviations(r *report.Report) (findings []string) {
 	for i := range r.Checks {
-		if c := &r.Checks[i]; !formatOf(r).NoScope && slices.ContainsFunc(c.Deviations(), func(x *report.Expectation) bool { return !x.Universal }) {
+		if c := &r.Checks[i]; !r.Migrated() && slices.ContainsFunc(c.Deviations(), func(x *report.Expectation) bool { return !x.Universal }) {
 			findings = append(findings, fmt.Sprintf("check %q has a known deviation, but Kubernetes does not fail it in its default configuration", c.DisplayName()))
 		}
 	}

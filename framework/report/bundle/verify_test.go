@@ -3,6 +3,7 @@ package bundle
 import (
 	"bytes"
 	"flag"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
@@ -12,8 +13,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/report/internal/legacy"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
@@ -121,6 +122,9 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 			continue
 		}
 		for _, kind := range slices.Sorted(maps.Keys(reportMutations)) {
+			if original.Migrated() && strings.HasPrefix(kind, "profile ") { // these would have to be recomputed
+				continue
+			}
 			for range *rounds {
 				r := cloneReport(original)
 				reportMutations[kind](rnd, r)
@@ -135,8 +139,9 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 
 // VerifyResults reads neither the totals nor the rendered files, so it must detect these edits even if a forger regenerates both.
 func TestAFailureCannotBeExplainedAway(t *testing.T) {
-	files, original := mustOpenBundle(t, "../../../reports/cilium/v1.19.6/ebpf/bundle.tar.gz")
-	at := slices.IndexFunc(original.Checks, func(c report.CheckVerdict) bool { return c.BreaksMust() })
+	files, original := mustOpenBundle(t, "../../../reports/cilium/v1.20.2/kind/bundle.tar.gz")
+	original.Revision = report.Build(report.Run{}, nil).Revision
+	at := slices.IndexFunc(original.Checks, func(c report.CheckVerdict) bool { return c.BreaksMust() && !c.Failure.Diagnosed })
 	q := spec.Default().Get(original.Checks[at].Requirements[0])
 	edits := map[string]func(*report.Report){
 		"has no result":                func(r *report.Report) { r.Checks = slices.Delete(r.Checks, at, at+1) },
@@ -144,21 +149,17 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 		"no published known deviation": func(r *report.Report) { r.Checks[at].KnownDeviation = &report.Expectation{Requirement: q.ID} },
 		"without violating":            func(r *report.Report) { r.Checks[at].Failure = &check.Failure{Violated: []spec.ID{spec.AllocUnique}} },
 		"is out of scope for a reason": func(r *report.Report) {
-			r.Revision, r.Checks[at].Verdict, r.Checks[at].Failure, r.Checks[at].OutOfScope = 2, check.NotJudged, nil, report.ComponentControl
+			r.Checks[at].Verdict, r.Checks[at].Failure, r.Checks[at].OutOfScope = check.NotJudged, nil, report.ComponentControl
 		},
 		"no published known deviation of " + string(q.ID): func(r *report.Report) {
-			r.Revision, r.Checks[at].KnownDeviation = 2, &report.Expectation{Requirement: q.ID, Universal: true}
+			r.Checks[at].KnownDeviation = &report.Expectation{Requirement: q.ID, Universal: true}
 		},
 		"cannot be verified": func(r *report.Report) { r.Catalogue = "sha256:00" },
-		"report schema 1":    func(r *report.Report) { r.SchemaVersion = 1 },
 	}
-	for _, why := range []string{
-		"it is hard", "feature " + q.Feature + " is not claimed", "feature SCTP is not claimed", "profile " + string(q.Profile) + " is not claimed",
-		"applies to Kubernetes >=1.99, not to " + original.Candidate.Version, "kubernetes does not offer the capability ipvs",
-		"it uses NodePort, which is not claimed or declared", "the range 10.96.0.0/29 has no bands",
-	} {
-		edits["does not follow from the claim: "+why] = func(r *report.Report) {
-			r.Checks[at].Verdict, r.Checks[at].Failure, r.Checks[at].Reason = check.NotApplicable, nil, why
+	for _, why := range []verdict.Reason{"", verdict.Unclaimed, verdict.OtherVersion, verdict.NoCapability} {
+		edits["does not follow from the claim: because "+string(why)] = func(r *report.Report) {
+			c := &r.Checks[at]
+			c.Result = c.WithOutcomes([]check.Outcome{{Requirement: q.ID, State: verdict.Inapplicable, Reason: why, Evidence: "because " + string(why)}})
 		}
 	}
 	for want, edit := range edits {
@@ -178,8 +179,9 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.36.3/nftables": true} {
 		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
-		r.Revision = max(r.Revision, 2)
-		if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(r)) == 0 && len(legacy.Of(r.SchemaVersion, 1).Mismatches(spec.Published(r.Catalogue).Version)) == 0 {
+		current := cloneReport(r)
+		current.Revision, current.Checks[0].KnownDeviation = report.Build(report.Run{}, nil).Revision, &report.Expectation{}
+		if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(current)) == 0 {
 			t.Errorf("%s: deviations that are not universal are accepted", path)
 		}
 		for i := range r.Checks {
@@ -197,7 +199,7 @@ func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
 	for path, want := range map[string][2]string{
 		"metallb/v0.16.2/layer2":       {"metallb v0.16.2", "conformant"},
-		"kube-apiserver/v1.28.15/etcd": {"kube-apiserver v1.28.15", "conformant in part"},
+		"kube-apiserver/v1.28.15/etcd": {"kube-apiserver v1.28.15", "conformant"},
 	} {
 		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
 		for _, face := range report.Faces {
@@ -206,6 +208,29 @@ func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
 			if err != nil || m == nil || strings.ReplaceAll(string(m[1]), "-", " ") != want[1] || !bytes.Contains(data, []byte(want[0])) {
 				t.Errorf("%s, %s: %q, %v; want %q", path, face.File, m, err, want)
 			}
+		}
+	}
+}
+
+// The forger turns one verdict into a pass, corrects the counts, and renders the other formats and the checksums again.
+func TestAnEditedVerdictOfAMigratedReportIsRefused(t *testing.T) {
+	_, original := mustOpenBundle(t, "../../../reports/cilium/v1.19.6/ebpf/bundle.tar.gz")
+	for name, edit := range map[string]func(*report.Report){
+		"field verdict": func(r *report.Report) { r.Verdict = check.Conformant },
+		"the verdict of profile": func(r *report.Report) {
+			r.Profiles[slices.IndexFunc(r.Profiles, func(p report.ProfileVerdict) bool { return p.Verdict == check.NonConformant })].Verdict = check.Conformant
+		},
+		"does not follow from its checks": func(r *report.Report) {
+			r.Requirements[slices.IndexFunc(r.Requirements, func(v report.RequirementVerdict) bool { return v.Verdict == check.NonConformant && !v.KnownDeviation })].Verdict = check.Conformant
+			r.Summary.Requirements.NonConformant--
+			r.Summary.Requirements.Conformant++
+		},
+		"was not published with report revision": func(r *report.Report) { r.Catalogue = spec.Digest() },
+	} {
+		r := cloneReport(original)
+		edit(r)
+		if problems := r.Problems(); !strings.Contains(fmt.Sprint(problems), name) {
+			t.Errorf("the problems are %q, want %q", problems, name)
 		}
 	}
 }

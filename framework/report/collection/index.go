@@ -68,17 +68,14 @@ func Index(all []Entry) (map[string][]byte, error) {
 		if i == 0 || r.Catalogue != all[i-1].Report.Catalogue {
 			fmt.Fprintf(b, "\n## Catalogue %s\n\n%s", catalogues.Name(r.Catalogue), tableHeader)
 		}
-		outdated, took := "", time.Duration(r.Seconds*float64(time.Second))
+		took := time.Duration(r.Seconds * float64(time.Second))
 		if len(r.Parts) > 1 { // the run was resumed
 			took += r.Started.Sub(r.Parts[0].Started)
 		}
-		if lines := r.Outdated(); len(lines) > 0 {
-			outdated = " By today's rules, " + report.MarkdownText(lines[0]) + "."
-		}
-		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s)%s | %s | %d | %d | %d | %d | %d | %s | %s, %s | %s | %s |\n",
+		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s) | %s | %d | %d | %d | %d | %d | %d | %s, %s | %s | %s |\n",
 			report.MarkdownText(r.Submitter.Project), report.MarkdownText(r.Submitter.Version), e.Mode,
-			r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile), outdated,
-			report.MarkdownText(r.Overview().ShortScope), n.Conformant, musts, n.Unexcused()-musts, n.KnownDeviations, n.Undecided(), r.NotJudgedText(),
+			r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile),
+			report.MarkdownText(r.Overview().ShortScope), n.Conformant, musts, n.Unexcused()-musts, n.KnownDeviations, n.Undecided(), n.NotJudged,
 			report.MarkdownText(r.Candidate.Tier), r.Started.Format(time.DateOnly), took.Round(time.Second),
 			report.MarkdownText(r.Submitter.Organization))
 		text, err := e.Report.Markdown()

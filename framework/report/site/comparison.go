@@ -90,7 +90,7 @@ func newComparison(entries []*collection.Entry) *comparison {
 		for i, b := range e.Report.Behaviors() {
 			c.Behaviors[i].Results = append(c.Behaviors[i].Results, symbolOf(b.Result))
 		}
-		for _, p := range e.Report.ProfileStandings() {
+		for _, p := range e.Report.Profiles {
 			if results[p.Profile] == nil {
 				results[p.Profile] = slices.Repeat([]resultSymbol{symbolOf(words.Result(check.NotApplicable))}, len(entries))
 			}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 func (f *Filled) expectInRange() {
@@ -144,7 +143,7 @@ func (f *Filled) expectBandOrder(boundsIDs ...spec.ID) {
 	f.expectValidAddresses()
 	divided, overlapping := f.splitsHighThenLow()
 	if overlapping {
-		check.Record(verdict.OverlappingBands, "only concurrent requests got a lower address before the last of the higher ones")
+		check.Record("overlap between the bands", "only concurrent requests got a lower address before the last of the higher ones")
 	}
 	if boundsIDs := append(slices.Clone(boundsIDs), spec.AllocBandOffsetFormula); divided { // the high addresses came first, so only the boundary can be wrong
 		check.Deciding(func() { f.expectUpperBandFirst(); f.expectLowerBandNext() }, boundsIDs...)

@@ -192,13 +192,10 @@ func (p *allocationRange) allocatesWrongly(ctx context.Context, requestCase plan
 		v.Observed, v.Kind = value.String(), bug.WrongValue
 		switch {
 		case p.serviceNameByValue[value] != "" || p.valuesHeldAtStart[value]:
-			v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id)
+			v.Breaks = ids(spec.AllocDynamicFree, spec.AllocUnique)
 			v.Observed += ", which another Service holds"
 			if value.Port != 0 {
 				v.Breaks = ids(spec.APINodePortInUse, spec.APINodePortAssigned)
-			}
-			if p.valuesHeldAtStart[value] {
-				v.Formerly = ids(spec.AllocDynamicInRange)
 			}
 		case slices.Contains(band, value), id != p.upperFirstID && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // accept it: the value is in the expected band, or had leaked and has been repaired since
 			continue

@@ -107,7 +107,7 @@ func (t *experimentRun) expectHeld(ctx context.Context, v writes.Value, owner *c
 			if r.resemblance == plan.Namesake {
 				subject += ", by a Service of the same name in another namespace"
 			}
-			t.cp.Violated(a, check.Violation{Breaks: t.requirementsForDuplicate(v, owner, a.Service), Formerly: t.cases[0].Change.Needs, Subject: subject, Expected: "the request to be rejected"})
+			t.cp.Violated(a, check.Violation{Breaks: t.requirementsForDuplicate(v, owner, a.Service), Subject: subject, Expected: "the request to be rejected"})
 			return // stop here: deleting the competing Service has released the value, so further requests prove nothing
 		}
 	}
@@ -144,10 +144,6 @@ func (t *experimentRun) expectFree(ctx context.Context, v writes.Value, before, 
 		if v == (writes.Value{Port: t.sharedPort}) {
 			t.abandonSharedPort()
 		}
-		leak := check.Violation{Breaks: t.requirementsForLeak(v, before, after), Subject: subject, Within: releaseLag}
-		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier suite releases reported this leak under the changed field's requirement
-			leak.Formerly = leak.Breaks[1:]
-		}
-		t.recordRejection(a, leak)
+		t.recordRejection(a, check.Violation{Breaks: t.requirementsForLeak(v, before, after), Subject: subject, Within: releaseLag})
 	}
 }

@@ -40,7 +40,6 @@ type Deviation struct {
 	Check          string  `json:"check,omitempty"`
 	Versions       string  `json:"versions,omitempty"`
 	ProxyMode      string  `json:"proxyMode,omitempty"`
-	Symptom        string  `json:"symptom,omitempty"`
 	bug.Pattern
 }
 

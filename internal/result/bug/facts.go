@@ -25,6 +25,8 @@ type Facts struct {
 	Observed string `json:"observed,omitempty"`
 	// Breaks is the requirement that the case breaks, if known, regardless of which requirement its check tests.
 	Breaks spec.ID `json:"breaks,omitempty"`
+	// Invariant marks the violation of a rule that is watched during all checks. Which check sees it depends on their order.
+	Invariant bool `json:"invariant,omitempty"`
 }
 
 // The kinds of wrong result of traffic.

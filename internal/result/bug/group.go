@@ -17,19 +17,7 @@ type Failure struct {
 	Check int
 	// Incidental is set if the check was testing another requirement.
 	Incidental bool
-	// Chance says how reliably each kind of wrong result showed.
-	Chance map[string]Chance
 }
-
-// Chance is how much a wrong result depends on chance. The more it does, the less a case that passed says about the bug.
-type Chance int
-
-// The degrees of Chance, in ascending order.
-const (
-	Always        Chance = iota
-	ForSomeProbes        // only some probes of a case had the wrong result, so a small sample can miss it
-	AtTimes              // a case both failed and passed, so any sample can miss it
-)
 
 // group holds the cases that violated one requirement with the same wrong result.
 type group struct {
@@ -40,32 +28,10 @@ type group struct {
 	directCaseCount int
 	// requirementPassed is set if the requirement passed in some check, or if no check tests it directly.
 	requirementPassed bool
-	chance            Chance
-	// attributedCases holds the same cases as failedCases, but keeps the fine-grained settings that Settings.WithoutDetails removes.
-	attributedCases []attributedCase
-	// mergedGroups holds the merged groups, starting with a copy of this group from before the merge.
-	mergedGroups []*group
 }
 
-// Group groups failures into bugs, for display. Their patterns may also match passed cases, so a baseline must use Entries instead. The parameter passed
-// is the set of requirements that passed in some check.
-func Group(failures []Failure, passed map[spec.ID]bool) []Bug {
-	return bugsOf(mergeGroups(failures, passed, (*group).sharesTrigger))
-}
-
-// GroupLoosely is like Group, but also merges bugs that no common setting triggers. Expectations entries in earlier file formats depend on this rule.
-func GroupLoosely(failures []Failure, passed map[spec.ID]bool) []Bug {
-	return bugsOf(mergeGroups(failures, passed, func(_, _ *group) bool { return true }))
-}
-
-func bugsOf(groups []*group) (bugs []Bug) {
-	for _, g := range groups {
-		bugs = append(bugs, g.Bug)
-	}
-	return bugs
-}
-
-func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root, other *group) bool) (roots []*group) {
+// Group groups failures into bugs, for display. The parameter passed is the set of requirements that passed in some check.
+func Group(failures []Failure, passed map[spec.ID]bool) (bugs []Bug) {
 	groups, hasOwnCheck := groupCases(failures), map[spec.ID]bool{}
 	for _, f := range failures { // a requirement that no check tests directly cannot pass, so it is treated as passed below
 		hasOwnCheck[f.Requirement] = hasOwnCheck[f.Requirement] || !f.Incidental
@@ -73,19 +39,22 @@ func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root
 	for _, g := range groups {
 		g.requirementPassed = passed[g.Requirement] || !hasOwnCheck[g.Requirement]
 		g.derivePattern()
-		g.mergedGroups = []*group{new(*g)}
 	}
 	slices.SortFunc(groups, func(a, b *group) int {
 		return cmp.Or(slices.Compare(a.sortKey(), b.sortKey()), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Describe(), b.Describe()))
 	})
+	var roots []*group
 	for _, g := range groups {
-		if i := slices.IndexFunc(roots, func(root *group) bool { return root.explains(g) && mayMerge(root, g) }); i >= 0 {
+		if i := slices.IndexFunc(roots, func(root *group) bool { return root.explains(g) && root.sharesTrigger(g) }); i >= 0 {
 			roots[i].merge(g)
 		} else {
 			roots = append(roots, g)
 		}
 	}
-	return roots
+	for _, g := range roots {
+		bugs = append(bugs, g.Bug)
+	}
+	return bugs
 }
 
 // groupCases groups the failed cases by requirement, wrong result and API field. A case goes under the requirement that it breaks directly (Evident, then
@@ -108,9 +77,7 @@ func groupCases(failures []Failure) (groups []*group) {
 				i, groups = len(groups), append(groups, &group{Bug: Bug{Requirement: id}})
 			}
 			g := groups[i]
-			g.chance = max(g.chance, f.Chance[c.Observed])
-			g.attributedCases = append(g.attributedCases, attributedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
-			c.When = c.When.WithoutDetails()
+			c.When = c.When.Defined()
 			g.failedCases = append(g.failedCases, c)
 			if !slices.Contains(g.checkIndexes, f.Check) {
 				g.checkIndexes, g.passedCases = append(g.checkIndexes, f.Check), append(g.passedCases, f.Held...)
@@ -128,7 +95,7 @@ func groupCases(failures []Failure) (groups []*group) {
 func (g *group) derivePattern() {
 	g.Pattern = g.failedCases[0].Pattern()
 	for _, f := range g.failedCases {
-		g.widen(f.Pattern())
+		g.Widen(f.Pattern())
 	}
 	heldWithout := func(p Pattern) bool {
 		return slices.ContainsFunc(g.passedCases, func(f Facts) bool { return !p.Matches(f) })
@@ -153,8 +120,8 @@ func (g *group) derivePattern() {
 	}
 }
 
-// widen extends the pattern so that it also matches the cases of q.
-func (p *Pattern) widen(q Pattern) {
+// Widen extends the pattern so that it also matches the cases of q.
+func (p *Pattern) Widen(q Pattern) {
 	union := func(a, b Set) Set {
 		if a == "" || b == "" {
 			return ""
@@ -197,7 +164,7 @@ func (g *group) explains(other *group) bool {
 // sharesTrigger reports whether each failed case of other has the triggering settings, such as protocol=UDP, of some case of g. It guards against a traffic
 // group g whose cases share no such setting, because g's pattern would match every group. For any other g, or if g's requirement never passed, it returns true.
 func (g *group) sharesTrigger(other *group) bool {
-	if !g.isTraffic() || !g.requirementPassed || g.When.triggeringSettings() != "" {
+	if g.failedCases[0].From == "" || !g.requirementPassed || g.When.triggeringSettings() != "" {
 		return true
 	}
 	var triggers []Settings
@@ -212,9 +179,8 @@ func (g *group) sharesTrigger(other *group) bool {
 }
 
 func (g *group) merge(other *group) {
-	g.mergedGroups = append(g.mergedGroups, other)
 	for _, f := range other.failedCases {
-		g.widen(f.Pattern())
+		g.Widen(f.Pattern())
 	}
 	g.checkIndexes = append(g.checkIndexes, other.checkIndexes...)
 	if other.Requirement != g.Requirement {

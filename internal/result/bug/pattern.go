@@ -2,7 +2,6 @@ package bug
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -22,7 +21,7 @@ type Pattern struct {
 	Observed Set      `json:"observed,omitempty"`
 	// Also lists further requirements that the matching cases fail.
 	Also Set `json:"also,omitempty"`
-	// Blocks lists requirements whose checks cannot reach a verdict, because the bug breaks their setup or a control case.
+	// Blocks lists the checks, by their own ID or that of a requirement, that cannot reach a verdict, because the bug breaks their setup or a control case.
 	Blocks Set `json:"blocks,omitempty"`
 }
 
@@ -30,8 +29,6 @@ type Pattern struct {
 type Bug struct {
 	Requirement spec.ID `json:"requirement"`
 	Pattern
-	// Erratic is set by Entries if no short list of settings tells the failed cases from the passed ones. The pattern then matches both.
-	Erratic bool `json:"-"`
 }
 
 // Typed reports whether any field of the pattern is set.
@@ -96,10 +93,9 @@ func (f Facts) Pattern() Pattern {
 	return Pattern{When: f.When, From: Set(f.From), To: Set(f.To), Request: Set(f.Request), Field: Set(f.Field), Value: Set(f.Value), Observed: Set(f.Observed)}
 }
 
-// Unlike describes case f, which p does not match, as a pattern. The result has f's main settings, and f's value of each setting that p disagrees with.
+// Unlike describes case f, which p does not match, as a pattern. The result has f's settings, and f's value of each setting that p disagrees with.
 func (p Pattern) Unlike(f Facts) Pattern {
 	q := f.Pattern()
-	q.When = f.When.WithoutDetails()
 	for name, value := range p.When.all {
 		if f.When.Get(name) != value {
 			q.When.insert(name + "=" + f.When.Get(name))
@@ -108,7 +104,10 @@ func (p Pattern) Unlike(f Facts) Pattern {
 	return q
 }
 
-var statusResultPattern = regexp.MustCompile(`^http-\d{1,3}$`)
+var (
+	statusResultPattern = regexp.MustCompile(`^http-\d{1,3}$`)
+	checkIDPattern      = regexp.MustCompile(`-\d+$|: `)
+)
 
 // Problems returns what is wrong with a pattern that a user wrote.
 func (p Pattern) Problems() (problems []error) {
@@ -131,21 +130,9 @@ func (p Pattern) Problems() (problems []error) {
 	oneOf("request", validRequests, p.Request.List()...)
 	oneOf("observed", append(slices.Clip(validResults), "or a status code such as http-500"), slices.DeleteFunc(p.Observed.List(), statusResultPattern.MatchString)...)
 	for _, id := range SetOf(p.Also, p.Blocks).List() {
-		if spec.Default().Get(spec.ID(id)) == nil {
+		if isCheck := p.Blocks.Has(id) && checkIDPattern.MatchString(id); spec.Default().Get(spec.ID(id)) == nil && !isCheck {
 			problems = append(problems, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id))
 		}
 	}
-	if p.Typed() && p.Observed == "" {
-		problems = append(problems, errors.New("observed is required, or the entry would cover other bugs; `conformance report baseline` shows its value"))
-	}
 	return problems
-}
-
-// Known is a known deviation, in the form that is passed to running checks.
-type Known struct {
-	Bug
-	// Check is a glob that matches the names of the checks in which the bug may occur.
-	Check string `json:"check"`
-	// Own marks an entry from the user's expectations file. A built-in entry covers only failures of the requirements that it names.
-	Own bool `json:"own,omitempty"`
 }

@@ -19,8 +19,6 @@ type settingDefinition struct {
 	// isIncidental marks a setting that many checks use for unrelated reasons. It becomes part of a traffic bug's pattern only if the requirement, or a case
 	// without the setting, passed in the same run.
 	isIncidental bool
-	// isDetail marks a fine-grained traffic setting. An expectations entry mentions it only where that is needed to exclude a case that passed.
-	isDetail bool
 }
 
 func essentialSetting(values ...string) settingDefinition { return settingDefinition{values: values} }
@@ -29,7 +27,7 @@ func incidentalSetting(values ...string) settingDefinition {
 }
 
 // settingDefinitions defines all settings. Users' files depend on these names and values, so never rename or remove one.
-var settingDefinitions = withDetailSettings(map[string]settingDefinition{
+var settingDefinitions = map[string]settingDefinition{
 	"allocateLoadBalancerNodePorts": essentialSetting("true", "false"),
 	"appProtocol":                   essentialSetting("unset", "set"),
 	"clusterIP":                     essentialSetting("set", "None"),
@@ -64,48 +62,12 @@ var settingDefinitions = withDetailSettings(map[string]settingDefinition{
 	"type":                 incidentalSetting("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"),
 	"unreadyEndpoints":     incidentalSetting("none", "some"),
 	"updated":              incidentalSetting("false", "true"),
-})
-
-// detailSettingNames maps a pair of values (the default, then the other value) to the names of the fine-grained settings that take those values.
-var detailSettingNames = map[[2]string]string{
-	{"unset", "set"}: `annotations conditions endpointHostname externalName generateName ingress ingressHostname labels loadBalancerIP
-		nodeHints nodePorts portName selector serviceProxyName targetRef zoneHints`,
-	{"set", "unset"}:   `nodeName`,
-	{"one", "several"}: `externalAddresses protocols selectorLabels services servingEndpoints slicePorts sourceRanges`,
-	{"false", "true"}: `longName nameStartsWithDigit prefixName longTimeout preferDualStack preferSameNode requestedClusterIP requestedNodePort
-		afterFirstPort afterSecondPort longPortName highPort highTargetPort portIsNodePort portIsTargetPort sharedPortNumber
-		afterFirstAddress unlistedAddress secondaryFamily toOwnNode toOtherNode loopback unconnected specialTraffic afterFirstNode afterSecondNode
-		duplicateEndpoints endpointOnNode endpointOnOtherNode mirrored onlyTerminating unsetConditions wrongNodeName
-		endpointAdded endpointRemoved readinessChanged slicesDeletedFirst idle proxyRestarted timedSession
-		nodeRemoved nodeZoneChanged nodeAddressAdded inheritedAddress fixedPort fixedTargetPort afterFirstClient afterSecondClient
-		ingressWithoutIP manyPorts manyEndpoints emptySlice unnumberedSlicePort unmatchedSlicePort
-		allocateLoadBalancerNodePortsChanged externalIPsChanged externalTrafficPolicyChanged ingressChanged internalTrafficPolicyChanged
-		ipFamiliesChanged labelsChanged loadBalancerSourceRangesChanged portsChanged publishNotReadyAddressesChanged selectorChanged
-		sessionAffinityChanged sessionAffinityConfigChanged trafficDistributionChanged typeChanged`,
-}
-
-func withDetailSettings(all map[string]settingDefinition) map[string]settingDefinition {
-	for values, names := range detailSettingNames {
-		for name := range strings.FieldsSeq(names) {
-			all[name] = settingDefinition{values: values[:], isIncidental: true, isDetail: true}
-		}
-	}
-	return all
 }
 
 // Set adds a setting, unless the value is its default or invalid.
 func (s *Settings) Set(name, value string) {
 	if slices.Index(settingDefinitions[name].values, value) > 0 {
 		s.insert(name + "=" + value)
-	}
-}
-
-// Add adds all the given settings to s.
-func (s *Settings) Add(other Settings) {
-	for pair := range strings.SplitSeq(string(other), separator) {
-		if pair != "" {
-			s.insert(pair)
-		}
 	}
 }
 
@@ -171,15 +133,20 @@ func (s Settings) Essential() Settings {
 	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].isIncidental })
 }
 
-// WithoutDetails returns s without the fine-grained traffic settings, such as afterFirstPort. Reports in format revision 5 do not have those.
-func (s Settings) WithoutDetails() Settings {
-	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].isDetail })
+// Defined returns s without the settings that only earlier releases had.
+func (s Settings) Defined() (kept Settings) {
+	for name, value := range s.all {
+		if settingDefinitions[name].values != nil {
+			kept.insert(name + "=" + value)
+		}
+	}
+	return kept
 }
 
-// triggeringSettings returns the settings that can trigger a bug. It omits fine-grained ones, and ports, type and externalIPs, which only add addresses.
+// triggeringSettings returns the settings that can trigger a bug. It omits ports, type and externalIPs, which only add addresses.
 func (s Settings) triggeringSettings() Settings {
 	return s.filter(func(name, _ string) bool {
-		return !settingDefinitions[name].isDetail && name != "ports" && name != "type" && name != "externalIPs"
+		return name != "ports" && name != "type" && name != "externalIPs"
 	})
 }
 

@@ -3,7 +3,6 @@ package recap
 import (
 	"cmp"
 	"encoding/json"
-	"math"
 	"net/http"
 	"net/netip"
 	"reflect"
@@ -16,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -48,18 +46,11 @@ type trackedService struct {
 	corev1.Service
 	endpointLists                                 map[string][]endpoint
 	deleted, recreated, updated, endpointsChanged bool
-	// fieldSettings describes the current Service object. historySettings describes its past changes, such as "endpointAdded".
-	fieldSettings, historySettings bug.Settings
-	// probed is set once traffic has been sent to the Service. After that, a new EndpointSlice counts as "endpointAdded" instead of as part of the setup.
-	probed bool
 }
 
 type endpoint struct {
 	candidate.Pod
 	terminating, hasHints bool
-	detailSettings        bug.Settings
-	// ports are the ports of the EndpointSlice that lists this endpoint.
-	ports []discoveryv1.EndpointPort
 }
 
 // NewCluster returns a cluster without objects.
@@ -81,7 +72,6 @@ func (c *Cluster) Follow(r Request) {
 	var stored struct {
 		metav1.ObjectMeta `json:"metadata"`
 		Endpoints         []discoveryv1.Endpoint
-		Ports             []discoveryv1.EndpointPort
 		Subsets           []corev1.EndpointSubset
 	}
 	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
@@ -90,49 +80,34 @@ func (c *Cluster) Follow(r Request) {
 	case "Service":
 		var now corev1.Service
 		if s := c.serviceNamed(namespace, name); gone {
-			s.deleted, s.probed = true, false
+			s.deleted = true
 		} else if json.Unmarshal(r.Response, &now) == nil && now.Name == name {
 			c.storeService(s, &now)
-			var sent struct{ Spec corev1.ServiceSpec }
-			if r.Method == http.MethodPost && json.Unmarshal(r.Body, &sent) == nil {
-				s.historySettings.Add(requestedValueSettings(&sent.Spec))
-			}
 		}
 	case "Pod":
 		if p := c.pods[candidate.PodName{Namespace: namespace, Name: name}]; p != nil && stored.Name != "" {
-			c.recordPodChange(p, "endpointRemoved")
+			c.recordPodChange(p)
 			p.Labels = stored.Labels
-			c.recordPodChange(p, "endpointAdded")
+			c.recordPodChange(p)
 		}
 	case "EndpointSlice", "Endpoints":
 		key := kind + "/" + namespace + "/" + name
 		if kind == "EndpointSlice" {
 			name = stored.Labels[discoveryv1.LabelServiceName]
 		}
-		var before []endpoint
-		was := c.serviceByEndpointList[key]
-		if was != nil {
-			before, was.endpointsChanged = was.endpointLists[key], true
+		if was := c.serviceByEndpointList[key]; was != nil {
+			was.endpointsChanged = true
 			delete(was.endpointLists, key)
 		}
 		if !gone {
 			c.serviceByEndpointList[key] = c.serviceNamed(namespace, name)
-			c.serviceByEndpointList[key].endpointLists[key] = parseEndpoints(stored.Endpoints, stored.Ports, stored.Subsets)
-			c.serviceByEndpointList[key].historySettings.Flag("endpointAdded", was != c.serviceByEndpointList[key] && c.serviceByEndpointList[key].probed)
-		}
-		if was != nil {
-			was.historySettings.Add(changedEndpointSettings(before, was.endpointLists[key]))
+			c.serviceByEndpointList[key].endpointLists[key] = parseEndpoints(stored.Endpoints, stored.Subsets)
 		}
 	}
 }
 
 func (c *Cluster) storeService(s *trackedService, now *corev1.Service) {
 	s.updated = s.updated || s.Name != "" && !s.deleted && (!reflect.DeepEqual(s.Spec, now.Spec) || !labels.Equals(s.Labels, now.Labels))
-	if s.Name != "" && !s.deleted {
-		s.historySettings.Add(changedFieldSettings(&s.Service, now))
-	}
-	s.fieldSettings = ServiceSettings(now)
-	s.fieldSettings.Add(serviceDetailSettings(now))
 	s.Service, s.recreated, s.deleted = *now, s.recreated || s.deleted, false
 	for _, p := range now.Spec.Ports {
 		c.setOwner(serviceAddress{"", p.NodePort, p.Protocol}, s, "nodePort")
@@ -157,10 +132,10 @@ func (c *Cluster) setOwner(a serviceAddress, s *trackedService, kind string) {
 	c.owners[a] = addressOwner{s, kind, o.previous}
 }
 
-func parseEndpoints(endpoints []discoveryv1.Endpoint, ports []discoveryv1.EndpointPort, subsets []corev1.EndpointSubset) (all []endpoint) {
-	add := func(ip string, node *string, unready, terminating, hasHints bool, details bug.Settings) {
+func parseEndpoints(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointSubset) (all []endpoint) {
+	add := func(ip string, node *string, unready, terminating, hasHints bool) {
 		if a, err := netip.ParseAddr(ip); err == nil {
-			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hasHints, details, ports})
+			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hasHints})
 		}
 	}
 	for _, e := range endpoints {
@@ -168,14 +143,11 @@ func parseEndpoints(endpoints []discoveryv1.Endpoint, ports []discoveryv1.Endpoi
 		if terminating {
 			ready = e.Conditions.Serving
 		}
-		details := endpointDetailSettings(&e)
-		details.Flag("slicePorts", len(ports) > 1)
-		details.Flag("highTargetPort", slices.ContainsFunc(ports, func(p discoveryv1.EndpointPort) bool { return p.Port != nil && *p.Port > math.MaxInt16 }))
-		add(cmp.Or(e.Addresses...), e.NodeName, ready != nil && !*ready, terminating, e.Hints != nil, details)
+		add(cmp.Or(e.Addresses...), e.NodeName, ready != nil && !*ready, terminating, e.Hints != nil)
 	}
 	for _, subset := range subsets {
 		for i, a := range slices.Concat(subset.Addresses, subset.NotReadyAddresses) {
-			add(a.IP, a.NodeName, i >= len(subset.Addresses), false, false, "mirrored=true")
+			add(a.IP, a.NodeName, i >= len(subset.Addresses), false, false)
 		}
 	}
 	return all
@@ -184,28 +156,25 @@ func parseEndpoints(endpoints []discoveryv1.Endpoint, ports []discoveryv1.Endpoi
 // FollowPod records what the check did to a pod.
 func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
 	p := cmp.Or(c.pods[pod.PodName], &endpoint{Pod: pod})
-	change := "readinessChanged"
 	c.pods[pod.PodName] = p
 	switch action {
 	case transcript.Start:
-		*p, change = endpoint{Pod: pod}, "endpointAdded"
+		*p = endpoint{Pod: pod}
 	case transcript.Ready, transcript.Unready:
 		p.Unready = action == transcript.Unready
 	case transcript.Terminate:
 		p.terminating = true
 	case transcript.Remove:
 		delete(c.pods, pod.PodName)
-		change = "endpointRemoved"
 	}
-	c.recordPodChange(p, change)
+	c.recordPodChange(p)
 }
 
-// recordPodChange sets the named flag, such as "endpointAdded", in the history of each Service that selects pod p.
-func (c *Cluster) recordPodChange(p *endpoint, change string) {
+// recordPodChange notes that the endpoints of each Service that selects pod p have changed.
+func (c *Cluster) recordPodChange(p *endpoint) {
 	for _, s := range c.services {
 		if s.selects(p) {
 			s.endpointsChanged = true
-			s.historySettings.Flag(change, true)
 		}
 	}
 }

@@ -49,8 +49,7 @@ func ServiceSettings(svc *corev1.Service) (s bug.Settings) {
 }
 
 func (s *trackedService) settings() bug.Settings {
-	when := s.fieldSettings
-	when.Add(s.historySettings)
+	when := ServiceSettings(&s.Service)
 	when.Flag("deleted", s.deleted)
 	when.Flag("recreated", s.recreated)
 	when.Flag("updated", s.updated)
@@ -73,7 +72,7 @@ func (c *Cluster) Shared() bug.Settings {
 func (c *Cluster) Named(name string) bug.Settings {
 	labels := strings.Split(strings.ToLower(name), ".")
 	if i := slices.Index(labels, "svc"); i >= 2 {
-		return c.serviceNamed(labels[i-1], labels[i-2]).settings().WithoutDetails()
+		return c.serviceNamed(labels[i-1], labels[i-2]).settings()
 	}
 	return ""
 }
@@ -102,10 +101,8 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	}
 	if o.trackedService != nil {
 		r.To, r.When = o.addressKind, o.settings()
-		r.addAddressSettings(o.trackedService, p)
 	}
 	if o.trackedService != nil && !o.deleted {
-		o.probed = true
 		r.addEndpoints(o.trackedService, p)
 	}
 	if was := o.previous; was != nil && !was.deleted && !was.recreated {
@@ -115,13 +112,6 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	r.When.Set("protocol", string(p.Protocol))
 	r.When.Flag("ipFamily", p.To.Addr().Is6())
 	r.When.Flag("connection", p.Connection != "" || p.SourcePort != 0)
-	r.When.Flag("afterFirstClient", p.From.Address > 0)
-	r.When.Flag("afterSecondClient", p.From.Address > 1)
-	r.When.Flag("unconnected", p.Unconnected)
-	r.When.Flag("specialTraffic", p.Wire != "" || p.Payload > 0 || p.Rate > 0)
-	r.When.Flag("loopback", p.To.Addr().IsLoopback())
-	r.When.Flag("toOwnNode", from.Kind != verdict.FromExternal && (to.Node != "" && to.Node == from.Node || p.To.Addr().IsLoopback()))
-	r.When.Flag("toOtherNode", from.Kind != verdict.FromExternal && to.Node != "" && to.Node != from.Node)
 	return r
 }
 
@@ -146,10 +136,8 @@ func (r *Route) addEndpoints(s *trackedService, p *candidate.Probe) {
 			r.endpointsByPod[name] = listings
 			r.When.Flag("hairpin", name == p.From.Pod)
 			r.When.Flag("hostNetwork", pod.HostNetwork)
-			r.When.Flag("wrongNodeName", slices.ContainsFunc(listings, func(e endpoint) bool { return e.Node != "" && e.Node != pod.Node }))
 		}
 	}
-	r.addEndpointDetails(s)
 }
 
 func (c *Cluster) endpointsOfPod(endpoints []endpoint, name candidate.PodName) (all []endpoint) {
@@ -162,29 +150,21 @@ func (c *Cluster) endpointsOfPod(endpoints []endpoint, name candidate.PodName) (
 	return all
 }
 
-// whyIneligible returns why the Pod should not get this traffic, such as bug.UnreadyEndpoint, or "" if the Pod is a usable endpoint.
+// whyIneligible returns the strongest reason why the Pod should not get this traffic, such as bug.UnreadyEndpoint, or "" if the Pod is a usable endpoint.
 func (r *Route) whyIneligible(pod candidate.PodName) string {
-	return cmp.Or(r.reasonsToAvoid(pod)...)
-}
-
-// reasonsToAvoid returns every reason why the Pod should not get this traffic, the strongest first.
-func (r *Route) reasonsToAvoid(pod candidate.PodName) (reasons []string) {
 	listings := r.endpointsByPod[pod]
-	if len(listings) == 0 {
-		return []string{bug.NonEndpoint}
-	}
 	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
-	unready := none(func(e endpoint) bool { return !e.Unready })
-	if unready {
-		reasons = append(reasons, bug.UnreadyEndpoint)
+	switch {
+	case len(listings) == 0:
+		return bug.NonEndpoint
+	case none(func(e endpoint) bool { return !e.Unready }):
+		return bug.UnreadyEndpoint
+	case r.isNodeLocal && (r.From == verdict.FromExternal || r.To == "clusterIP" || r.To == "nodePort") && none(func(e endpoint) bool { return e.Node == r.node }):
+		return bug.RemoteEndpoint
+	case none(func(e endpoint) bool { return !e.terminating }):
+		return bug.TerminatingEndpoint
 	}
-	if r.isNodeLocal && (r.From == verdict.FromExternal || r.To == "clusterIP" || r.To == "nodePort") && none(func(e endpoint) bool { return e.Node == r.node }) {
-		reasons = append(reasons, bug.RemoteEndpoint)
-	}
-	if !unready && none(func(e endpoint) bool { return !e.terminating }) {
-		reasons = append(reasons, bug.TerminatingEndpoint)
-	}
-	return reasons
+	return ""
 }
 
 // Facts describes a request that got a wrong response, for matching known deviations. field is the API field at fault, and may be empty.

@@ -32,7 +32,7 @@ func TestACaseHasTheFactsOfItsOwnService(t *testing.T) {
 	want := Expectation{Accepts: func(o candidate.Outcome) bool { return o == by("near", 8080) }}
 	for to, service := range map[string][2]string{"10.96.0.0:80": {"internalTrafficPolicy=Local", bug.RemoteEndpoint}, "10.96.0.1:80": {"sessionAffinity=ClientIP", bug.WrongEndpoint}} {
 		route := c.Route(&candidate.Probe{To: netip.MustParseAddrPort(to)}, verdict.Place{Kind: verdict.FromPod, Node: "near"}, verdict.Place{})
-		if bug.Set(route.When.WithoutDetails()) != bug.SetOf(service[0], "unreadyEndpoints=some") || route.To != "clusterIP" {
+		if bug.Set(route.When) != bug.SetOf(service[0], "unreadyEndpoints=some") || route.To != "clusterIP" {
 			t.Errorf("%s: %+v", to, route.Facts)
 		}
 		for kind, o := range map[string]candidate.Outcome{

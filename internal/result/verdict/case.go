@@ -28,10 +28,10 @@ type Case struct {
 	Similar []bug.Facts `json:"similar,omitempty"`
 	// Breaks lists every requirement that the case breaks. It is set only by the model-based check of API writes.
 	Breaks []spec.ID `json:"breaks,omitempty"`
-	// Formerly lists the requirements under which earlier releases reported the case, if those differ.
+	// Shrunk marks a case that the check derived from one of Similar, to show it more clearly.
+	Shrunk bool `json:"shrunk,omitempty"`
+	// Formerly is only in stored reports.
 	Formerly []spec.ID `json:"formerly,omitempty"`
-	// Line is the text of this case in Outcome.Cases.
-	Line string `json:"-"`
 }
 
 // Place is where traffic comes from or goes to.
@@ -136,7 +136,3 @@ type Backend struct {
 	// In describes the EndpointSlice or Endpoints object that lists the backend.
 	In string `json:"in,omitempty"`
 }
-
-// OverlappingBands names a note in a check's report. It says that the upper part (band) of a Service CIDR was allocated first,
-// except that some concurrent requests got a lower address before the upper band was full.
-const OverlappingBands = "overlap between the bands"

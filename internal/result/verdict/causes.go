@@ -10,8 +10,8 @@ import (
 
 // markBlockedOutcomes marks outcomes as Blocked if another failure explains them, so that one bug does not look like dozens.
 // This only groups the report: a Blocked failure still fails the run and its profile. A failure that explains others is never marked Blocked itself.
-func markBlockedOutcomes(records []Record, decisions [][]Decision, policy Policy, catalogue *spec.Catalogue) {
-	f := failureIndex{catalogue, policy, map[requirementOnCIDR]bool{}, map[spec.ID]*requirementStats{}}
+func markBlockedOutcomes(records []Record, decisions [][]Decision, catalogue *spec.Catalogue) {
+	f := failureIndex{catalogue, map[requirementOnCIDR]bool{}, map[spec.ID]*requirementStats{}}
 	for i, r := range records {
 		for k := range r.Outcomes {
 			f.add(&r.Outcomes[k], r.ServiceCIDR, decisions[i][k].Verdict)
@@ -49,7 +49,6 @@ type requirementStats struct {
 
 type failureIndex struct {
 	catalogue    *spec.Catalogue
-	policy       Policy
 	failedOnCIDR map[requirementOnCIDR]bool // true if the requirement failed, false if it passed, absent if neither
 	stats        map[spec.ID]*requirementStats
 }
@@ -98,7 +97,7 @@ func (f *failureIndex) explains(base spec.ID, o *Outcome) bool {
 	switch {
 	case e == nil || e.failedCount == 0:
 		return false
-	case f.policy.IgnoreSettings || o.State != Violated:
+	case o.State != Violated:
 		return true
 	case o.Reason == Crashed:
 		return false
@@ -117,7 +116,7 @@ func (f *failureIndex) hasSameWrongResult(base spec.ID, o *Outcome) bool {
 // the same wrong result, or if a chain of failed dependencies leads from id to base. If both are in one suite (spec.Area), the chain
 // may also include requirements that neither passed nor failed.
 func (f *failureIndex) canHaveCaused(base, id spec.ID, o *Outcome) bool {
-	if f.policy.IgnoreDistance || o.State != Violated || f.hasSameWrongResult(base, o) {
+	if o.State != Violated || f.hasSameWrongResult(base, o) {
 		return true
 	}
 	connected, sameArea := []spec.ID{id}, f.catalogue.Get(id).Area == f.catalogue.Get(base).Area

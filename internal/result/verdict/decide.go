@@ -14,7 +14,7 @@ func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalo
 	for i := range records {
 		v.Outcomes = append(v.Outcomes, decideRecord(&records[i], &claim, catalogue))
 	}
-	markBlockedOutcomes(records, v.Outcomes, policy, catalogue)
+	markBlockedOutcomes(records, v.Outcomes, catalogue)
 	v.decideRequirements(records, &claim, catalogue)
 	defined := v.decideBehaviors(&claim)
 	v.decideProfiles(&claim, catalogue, defined)
@@ -38,7 +38,10 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 	decisions := make([]Decision, len(r.Outcomes))
 	seen := map[Verdict]bool{}
 	for i, o := range r.Outcomes {
-		d := applyDeviations(&o, r.Deviations)
+		d := Decision{Verdict: o.State.Verdict()}
+		if _, accepted := r.Accepted[o.Requirement]; accepted {
+			d.Verdict = Excused
+		}
 		seen[d.Verdict] = true
 		if q := catalogue.Get(o.Requirement); q != nil && !claim.Includes(q) {
 			d.Verdict = NotApplicable
@@ -78,7 +81,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			switch {
 			case d.Verdict == NotApplicable, d.Verdict == NotTested && record.OutOfScope:
 			case d.Verdict == Excused:
-				r.hasFullEvidence, r.excusedByUsersExpectations = true, r.excusedByUsersExpectations || record.Deviations[d.Deviation].Own
+				r.hasFullEvidence, r.excusedByUsersExpectations = true, r.excusedByUsersExpectations || record.Accepted[o.Requirement]
 			case o.State == Violated:
 				r.Broken, r.crashed = true, r.crashed || o.Reason == Crashed
 			case o.State == Held:
@@ -215,9 +218,43 @@ func (v *Verdicts) downgradeIncompleteRun(records []Record, policy Policy) {
 		}
 	}
 	slices.Sort(lost)
-	for _, o := range []Objection{{SetupFailed, slices.Compact(lost)}, {Incomplete, untested}} {
+	objections := []Objection{{Reason: SetupFailed, Requirements: slices.Compact(lost)}, {Reason: Incomplete, Requirements: untested}}
+	for _, p := range policy.Selected {
+		objections = append(objections, Objection{Undecided, v.undecidedIn(&p, records), p.Name})
+	}
+	for _, o := range objections {
 		if len(o.Requirements) > 0 {
 			v.Run, v.Objections = Unknown, append(v.Objections, o)
 		}
 	}
+}
+
+// undecidedIn returns the applicable requirements of a part if none of them was decided, and otherwise nil.
+func (v *Verdicts) undecidedIn(p *Part, records []Record) (open []spec.ID) {
+	for _, g := range v.Behaviors {
+		if g.Name == p.Behavior && g.Verdict == NotTested {
+			return spec.BehaviorNamed(g.Name).DefinedBy
+		}
+	}
+	for _, r := range v.Requirements {
+		switch {
+		case r.Verdict == NotApplicable || !slices.Contains(p.Requirements, r.ID):
+		case r.passedOrFailed():
+			return nil
+		default:
+			open = append(open, r.ID)
+		}
+	}
+	for _, i := range p.Records {
+		for k, o := range records[i].Outcomes {
+			switch d := v.Outcomes[i][k].Verdict; {
+			case d == NotApplicable:
+			case d == Passed, d == Excused, o.State == Violated:
+				return nil
+			default:
+				open = append(open, o.Requirement)
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(open)))
 }

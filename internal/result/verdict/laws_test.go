@@ -169,25 +169,16 @@ func TestABehaviorPassesOnlyIfItsDefinitionWasDecided(t *testing.T) {
 	})
 }
 
-func TestAKnownDeviationCoversOnlyItsCaseAndSymptom(t *testing.T) {
+func TestAKnownDeviationCoversOnlyItsOutcome(t *testing.T) {
 	forRandomRuns(t, func(t *testing.T, r *randomRun) {
 		record, o := r.randomOutcome()
 		r.setAllOutcomes(o.Requirement, Held, false)
 		r.setRandomState(o, Violated)
-		record.Deviations = []Deviation{{Requirement: o.Requirement, Pattern: bug.Pattern{Observed: bug.Accepted}}}
+		record.Accepted = map[spec.ID]bool{o.Requirement: false}
 		if got := r.decide().requirementByID(o.Requirement); got.Verdict != Excused {
 			t.Errorf("the known failure is %s", got.Verdict)
 		}
-		switch r.IntN(4) {
-		case 0:
-			o.Observations[0].Similar = []bug.Facts{{Observed: bug.Status(500)}}
-		case 1:
-			o.Observations = nil
-		case 2:
-			record.Deviations[0].Requirement = "another"
-		default:
-			r.setAllOutcomes(o.Requirement, Violated, false) // the requirement now also fails in its other check, which has no known deviation
-		}
+		r.setAllOutcomes(o.Requirement, Violated, false) // the requirement now also fails in its other check, which has no known deviation
 		if got := r.decide().requirementByID(o.Requirement); !got.Broken {
 			t.Errorf("another failure is %s", got.Verdict)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // State is the result for one requirement in one run of one check.
@@ -28,13 +29,13 @@ type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
 	Reason      Reason  `json:"reason,omitempty"`
-	// Evidence is the human-readable message, for any state but Held. It affects a verdict only if an expected failure is identified by the message's text.
+	// Evidence is the human-readable message, for any state but Held. It affects no verdict.
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
 	// Context says what the check had set up and done when it failed.
 	Context *Context `json:"context,omitempty"`
-	// Cases describes each failed case in a line. The wording must not change, because old expectations entries match it.
+	// Cases is only in stored reports.
 	Cases []string `json:"cases,omitempty"`
 	// TestedBy is what a run needs to test a requirement that was left out, such as "--slow".
 	TestedBy string `json:"testedBy,omitempty"`
@@ -49,6 +50,35 @@ type Outcome struct {
 	Varies bool `json:"varies,omitempty"`
 }
 
+// Facts returns the facts of the passed cases if met is true, and otherwise of the failed cases. If no failed case is recorded, it returns one bug.WrongValue,
+// so that there is always a case to match against known deviations.
+func (o *Outcome) Facts(met bool) (all []bug.Facts) {
+	for i := range o.Observations {
+		if c := &o.Observations[i]; c.Met == met {
+			all = append(append(all, c.Facts), c.Similar...)
+		}
+	}
+	if len(all) == 0 && !met {
+		return []bug.Facts{{Observed: bug.WrongValue}}
+	}
+	return all
+}
+
+// FailedCases returns the cases that known deviations must accept, for the outcome of a check with the given name and requirements.
+// A shrunk case is not among them, because a run does not shrink what it expects.
+func (o *Outcome) FailedCases(check string, tests []spec.ID) (all []bug.Case) {
+	tried := Outcome{Observations: slices.Clone(o.Observations)}
+	for i := range tried.Observations {
+		if c := &tried.Observations[i]; c.Shrunk && len(c.Similar) > 0 {
+			c.Facts, c.Similar = c.Similar[0], c.Similar[1:]
+		}
+	}
+	for _, f := range tried.Facts(false) {
+		all = append(all, bug.Case{Facts: f, Check: check, Tests: tests, Requirement: o.Requirement, SetUp: o.SetUp, Incidental: o.Incidental})
+	}
+	return all
+}
+
 // AddFailures returns the outcomes of one run of a check, with the failed cases of another run added.
 func AddFailures(outcomes, others []Outcome) []Outcome {
 	outcomes = slices.Clone(outcomes)
@@ -60,8 +90,7 @@ func AddFailures(outcomes, others []Outcome) []Outcome {
 		case outcomes[i].State != Violated:
 			outcomes[i] = other
 		default:
-			o := &outcomes[i]
-			o.Cases, o.Observations = slices.Concat(o.Cases, other.Cases), slices.Concat(o.Observations, other.Observations)
+			outcomes[i].Observations = slices.Concat(outcomes[i].Observations, other.Observations)
 		}
 	}
 	return outcomes
@@ -71,8 +100,8 @@ func AddFailures(outcomes, others []Outcome) []Outcome {
 type Record struct {
 	ServiceCIDR string
 	Outcomes    []Outcome
-	// Deviations are the known deviations that name this check and this implementation.
-	Deviations []Deviation
+	// Accepted has the requirements whose outcome known deviations accept. The value is true if that takes an entry of the user's own.
+	Accepted map[spec.ID]bool
 	// OutOfScope is set if what the check left untested, such as an API server restart, cannot be tested on a single ordinary cluster, and so is not required.
 	OutOfScope bool
 }
@@ -100,7 +129,15 @@ type Claim struct {
 type Policy struct {
 	// RequireComplete keeps a run from passing if a selected MUST was not tested.
 	RequireComplete bool
-	// These loosen the rules for reporting one failure as the cause of another (verdict Blocked), and are set only for old reports. With
-	// IgnoreSettings, the two need not share Service settings. With IgnoreDistance, any indirect dependency between their requirements is enough.
-	IgnoreSettings, IgnoreDistance bool
+	// Selected are the parts of the run that must each have a decided result.
+	Selected []Part
+}
+
+// Part is something that the user asked to test: a suite, its traffic, or what a --focus pattern names.
+type Part struct {
+	Name string
+	// Behavior, Requirements or Records says what belongs to it. Records are indexes into the records of the run.
+	Behavior     string
+	Requirements []spec.ID
+	Records      []int
 }

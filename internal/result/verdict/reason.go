@@ -37,12 +37,16 @@ const (
 	Unsupported   Reason = "unsupported"    // the cluster's configuration or a declaration rules out the requirement
 )
 
-// Incomplete is the Objection.Reason for a run that left a selected MUST requirement untested although Policy.RequireComplete is set.
-const Incomplete Reason = "incomplete"
+// Reasons for an Objection, besides SetupFailed.
+const (
+	Incomplete Reason = "incomplete" // a selected MUST requirement was not tested, although Policy.RequireComplete is set
+	Undecided  Reason = "undecided"  // a part in Policy.Selected has no decided result
+)
 
 // Objection explains why a run does not pass although no MUST requirement failed or was inconclusive.
 type Objection struct {
-	// Reason is SetupFailed or Incomplete.
 	Reason       Reason    `json:"reason"`
 	Requirements []spec.ID `json:"requirements"`
+	// Part is the name of the part that is Undecided.
+	Part string `json:"part,omitempty"`
 }

@@ -57,10 +57,6 @@ type Verdicts struct {
 // Decision is the verdict on one outcome.
 type Decision struct {
 	Verdict Verdict
-	// Deviations are the indexes in Record.Deviations of the entries that together cover an Excused outcome. Deviation is the index of the
-	// entry that is reported, preferring an entry from the user's expectations file.
-	Deviations []int
-	Deviation  int
 	// Causes are the failed requirements that explain a Blocked outcome. The report lists the outcome under them.
 	Causes []spec.ID
 	// Effect is Failed or Unknown if the outcome keeps the run from passing, and otherwise empty.

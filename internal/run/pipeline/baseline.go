@@ -68,13 +68,15 @@ func (p *Plan) warnIfWiderThanBaseline() {
 	}
 }
 
-// suggestBaselineUpdate prints the command that updates the baseline, if checks failed that the baseline's run did not include.
+// suggestBaselineUpdate prints the command that updates the baseline, if it has entries to convert, or if checks failed that its run did not include.
 func (o *Output) suggestBaselineUpdate(r *report.Report, dir string) {
 	regressed, untried := r.SinceBaseline()
-	if len(untried) == 0 {
+	advice := "to accept the failures that the baseline never tried"
+	if len(r.EntriesToConvert) > 0 {
+		advice = "to convert the expectations file, and accept every failure of this run"
+	} else if len(untried) == 0 {
 		return
 	}
-	advice := "to accept the failures that the baseline never tried"
 	if len(regressed) > 0 {
 		advice += " (this accepts the regressions too, so fix those first)"
 	}

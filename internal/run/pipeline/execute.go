@@ -72,9 +72,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		Replica: t.Replica, Leaked: e.recordLeakedResources,
 		Sink: e.recordEvent, Supervisor: t.Supervisor, Unexplained: func(err error) { e.recordComponentFailure("a shared component", err) },
 	}
-	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
-	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
-	o.KnownBugs = run.Expectations.KnownBugs(&run.Candidate, run.Started)
+	o.Beside, o.KnownBugs = t.Shared, run.KnownBugs()
 	o.ReportSteps = true
 	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // split the --explore time budget among the checks that each worker runs
 		o.Explore /= time.Duration(turns)
@@ -124,11 +122,13 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 			*run.Residue = run.Residue.And(e.leakedResources)
 		}
 	}
-	result := report.Build(run, append(p.resumedResults, e.results...))
-	if err == nil && result.NotRun > 0 && !run.Interrupted {
-		err = fmt.Errorf("%d of %d checks gave no result: a worker died", result.NotRun, p.Checks)
+	results := slices.Concat(p.resumedResults, e.results)
+	if missing := run.Planned - len(results); err == nil && missing > 0 && !run.Interrupted {
+		err = fmt.Errorf("%d of %d checks gave no result: a worker died", missing, p.Checks)
+	} else if err != nil && running.Err() == nil { // so that the report does not pass where the process does not
+		run.Ended = append(run.Ended, report.EndedProgram{Program: "a worker", How: err.Error()})
 	}
-	return result, errors.Join(err, e.saveErr)
+	return report.Build(run, results), errors.Join(err, e.saveErr)
 }
 
 func (p *Plan) printHeader(run *report.Run) {
@@ -227,7 +227,7 @@ func (e *execution) publishVerdict(w io.Writer, verdict *report.CheckVerdict) {
 		e.OnVerdict(verdict)
 	}
 	e.failedMusts = append(e.failedMusts, verdict.BrokenMusts()...)
-	if e.FailFast && verdict.Effect == check.NonConformant && !e.liveReport.Provisional(verdict) {
+	if e.FailFast && verdict.Effect == check.NonConformant {
 		e.stop(ErrFailFast)
 	}
 }

@@ -33,8 +33,9 @@ func (o *Output) openReportDir() (*report.Folder, error) {
 	return report.OpenFolder(o.ReportDir)
 }
 
-// Finish writes r to the report directory, unless folder is nil, and prints the summary of r.
-func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
+// Finish writes r to the report directory, unless folder is nil, and prints the summary of r. internalError says that the
+// process will exit with report.ExitHarness, as it does if a file cannot be written.
+func (o *Output) Finish(folder *report.Folder, r *report.Report, internalError bool) (err error) {
 	var paths []string
 	if folder != nil {
 		paths, err = folder.Finish(r)
@@ -55,7 +56,11 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 			fmt.Fprintf(o.Out, "rerun: %s\n", plaintext.Lines(command))
 		}
 	}
-	r.WriteSummary(o.Out, o.Palette)
+	code := r.ExitCode()
+	if internalError || err != nil {
+		code = report.ExitHarness
+	}
+	r.WriteSummaryExiting(o.Out, o.Palette, code)
 	if len(paths) > 0 {
 		dir := filepath.Dir(paths[0])
 		o.suggestBaselineUpdate(r, dir)
@@ -65,7 +70,9 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 		fmt.Fprintf(o.Out, "reports: %s%c (%s)\n", dir, filepath.Separator, strings.Join(paths, ", "))
 	}
 	if o.PrintReport {
-		err = errors.Join(err, json.NewEncoder(o.Out).Encode(r))
+		data, encodeErr := json.Marshal(r)
+		_, writeErr := fmt.Fprintln(o.Out, strings.ReplaceAll(string(data), "##", `#\u0023`)) // CI runners read ##[command] anywhere in a line
+		err = errors.Join(err, encodeErr, writeErr)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
@@ -64,7 +65,13 @@ func (s *runSchedule) priorities(run *runner.Options, spareNodes int) map[string
 	if own == nil {
 		own = durations.FirstPass()
 	}
-	return durations.Order{FirstPass: own, Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
+	var failing []string
+	for _, i := range rest {
+		if slices.ContainsFunc(run.KnownBugs, func(k bug.Known) bool { return k.ExpectedIn(i.Name, i.Requirements) }) {
+			failing = append(failing, i.Name)
+		}
+	}
+	return durations.Order{FirstPass: own, Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: failing}.Priorities(rest)
 }
 
 // trackEvent records that a check has started, made progress or stopped.

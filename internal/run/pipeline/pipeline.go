@@ -23,6 +23,8 @@ type Config struct {
 	Quick []string
 	// DerivedFocus is true if the program set Focus, not the user. It is then not an error if other options exclude a focused check.
 	DerivedFocus bool
+	// WithoutPods is true if the user told the run to start no pods, so that it need not test traffic.
+	WithoutPods bool
 	// Tier is the tier to show in the report if the run fails before it reaches the implementation.
 	Tier string
 	// Seed makes random choices repeatable. Zero means the seed in the expectations file, or else a new seed.
@@ -144,7 +146,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 			result = merged
 		}
 	}
-	writeErr := p.Finish(folder, result)
+	writeErr := p.Finish(folder, result, err != nil && ctx.Err() == nil)
 	if writeErr == nil && target.Reported != nil {
 		writeErr = target.Reported()
 	}
@@ -168,7 +170,7 @@ func (p *Plan) abortBeforeChecks(ctx context.Context, cause error) (*report.Repo
 	}
 	folder, err := p.openReportDir()
 	if err == nil {
-		err = p.Finish(folder, result)
+		err = p.Finish(folder, result, false)
 	}
 	return result, errors.Join(cause, err)
 }

@@ -105,7 +105,7 @@ func (p *Plan) newRun() report.Run {
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
 		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherCIDRRequirements, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
-	s.ExploreSeconds = p.Explore.Seconds()
+	s.ExploreSeconds, s.WithoutPods, s.OfOneCluster = p.Explore.Seconds(), p.WithoutPods, p.Part
 	s.ExpectationsDigest, s.Baseline = p.expectationsDigest, p.baselineRun()
 	if p.RerunOf != nil {
 		s.RerunOf = p.RerunOf.Started
@@ -121,16 +121,12 @@ func (p *Plan) newRun() report.Run {
 
 // ExpectationsFor returns the failures that are expected of an implementation.
 func (p *Plan) ExpectationsFor(what *candidate.Description) (list report.Expectations, err error) {
-	list = p.expectations
 	switch {
-	case p.Expectations != "" || len(what.Faults) > 0:
-		builtIn, readErr := report.RunExpectations(what)
-		err = errors.Join(readErr, list.MarkOwn(what))
-		list.Extend(builtIn)
+	case p.Expectations == "none":
 	case p.Certificate:
 		list, err = report.CertificateExpectations(what)
 	default:
-		list, err = report.RunExpectations(what)
+		list, err = p.expectations.WithBuiltIn(what)
 	}
 	list.FailOnUnexpectedPass = p.FailOnUnexpectedPass
 	return list, err

@@ -31,9 +31,6 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 		c = p.Declare(c)
 	}
 	what := c.Describe()
-	if p.Expectations != "" && p.Expectations != "none" && p.expectations.Deviations == nil && p.expectations.Extends == "" {
-		fmt.Fprintf(p.Out, "warning: %s is empty, so not even the built-in known deviations apply; write it with `conformance report baseline`\n", p.Expectations)
-	}
 	for _, warning := range p.expectations.Warnings {
 		fmt.Fprintln(p.Out, "warning:", warning)
 	}

@@ -3,7 +3,6 @@ package selftest
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -12,8 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
@@ -125,7 +122,7 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
 		pair := job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &stopCondition{FailsRun: true}}
 		if id, both := s.findCatchingCheck(pair, second, checks, s.catchingCheckID(second), true); id == "" {
-			// Rerun with the first fault alone. Use the same baseline, because a check continues past an expected failure and so tests more cases.
+			// Rerun with the first fault alone.
 			control := job{Faults: j.Faults, Lacks: s.Lacks, Baseline: &baseline, Only: failedChecks(both.Results)}
 			t.Problem = describeHiddenFailures(s.run(control).Results, both.Results)
 			if t.Problem == "" {
@@ -158,11 +155,11 @@ func baselineOf(r *report.Report) (e report.Expectations, err error) {
 	if err != nil {
 		return e, err
 	}
-	text, err := r.Baseline()
-	if err == nil {
-		err = yaml.UnmarshalStrict(text, &e)
+	text, _, err := report.Baseline(report.BaselineOptions{}, r)
+	if err != nil {
+		return e, err
 	}
-	return e, errors.Join(err, e.MarkOwn(&r.Candidate))
+	return report.ParseExpectations("the baseline", text)
 }
 
 // failedChecks returns the keys of the failed checks. It never returns nil, which in job.Only means all checks.

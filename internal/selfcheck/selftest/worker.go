@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -91,8 +90,7 @@ func prepareJob(j *job) (*runningJob, error) {
 	} else if j.Baseline != nil {
 		w.Run.Expectations = *j.Baseline
 	}
-	known, what := &w.Run.Expectations, &w.Run.Candidate
-	selection.KnownBugs, selection.KnownDeviations = known.KnownBugs(what, time.Now()), known.Known(what, time.Now())
+	selection.KnownBugs = w.Run.KnownBugs()
 	w.runnerTurn = runner.Turn{
 		Options: runner.Options{Selection: selection, Candidate: overriddenDeclarations{c, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion()},
 		Take:    func() bool { return !w.Caught },
