@@ -73,15 +73,19 @@ func (m *retester) shows(x *Expectation) bool {
 	return slices.ContainsFunc(m.failedCases, func(c bug.Case) bool { return k.Accepts(&c) })
 }
 
-// standsForSeveralBugs reports whether x is an entry without conditions that would accept several bugs which no other entry describes.
+// standsForSeveralBugs reports whether x is an entry without conditions that would accept different wrong results which no other entry describes.
 func (m *retester) standsForSeveralBugs(x *Expectation, others []*Expectation) bool {
 	if !x.Own || x.Listed || x.Typed() {
 		return false
 	}
 	others = slices.DeleteFunc(slices.Clone(others), func(other *Expectation) bool { return !other.Listed && !other.Typed() })
-	return len(m.bugsOf(slices.DeleteFunc(notAcceptedBy(others, m.failures), func(f failure) bool {
-		return !slices.ContainsFunc(f.failedCases(), func(c bug.Case) bool { return x.known().Accepts(&c) })
-	}))) > 1
+	results := map[bug.Facts]bool{}
+	for i := range m.failedCases {
+		if c := &m.failedCases[i]; x.known().Accepts(c) && lastAccepting(others, c) == nil {
+			results[bug.Facts{Request: c.Request, Field: c.Field, Observed: c.Observed}] = true
+		}
+	}
+	return len(results) > 1
 }
 
 // ranChecksOf reports whether the run decided every check in which the bug of an entry can show.

@@ -60,7 +60,7 @@ func triedAndFailed(t *testing.T, dir string) map[string]bool {
 func TestABaselineDoesNotChangeWhichFailedCasesAreRecorded(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	for _, fault := range []string{"internal-local-falls-back", "load-balancer-not-served", "external-ip-first-port"} {
+	for _, fault := range []string{"internal-local-falls-back", "load-balancer-not-served", "outside-far-node-port"} {
 		dir, run := t.TempDir(), "run --seed 1 --suite proxy --smoke --fault "+fault
 		expectExit(t, dir, 1, run+" --report-dir plain")
 		expectExit(t, dir, 0, "report baseline plain --update baseline.yaml")

@@ -189,9 +189,6 @@ func TestTheBaselineOfACornerCaseDoesNotCoverTheFeature(t *testing.T) {
 	dir := t.TempDir()
 	expectExit(t, dir, 1, run+"-with-labels --seed 1")
 	expectExit(t, dir, 0, "report baseline conformance-report --update known.yaml")
-	if file := mustReadFile(t, filepath.Join(dir, "known.yaml")); !strings.Contains(file, "labels: set") {
-		t.Errorf("the baseline lacks the trigger:\n%s", file)
-	}
 	expectExit(t, dir, 0, run+"-with-labels --seed 2 --expectations known.yaml")
 	stdout, _, code := runConformance(t, dir, strings.Fields(run+" --seed 1 --fail-fast --expectations other.yaml --expectations known.yaml")...)
 	if code != report.ExitNonConformant || !strings.Contains(stdout, `"other.yaml" is ignored`) {

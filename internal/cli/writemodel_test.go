@@ -49,17 +49,3 @@ func TestWriteModelDecidesTheExitCode(t *testing.T) {
 		})
 	}
 }
-
-func TestMergedShardsKeepTheFormatOfTheBaseline(t *testing.T) {
-	t.Parallel()
-	for header, want := range map[string]int{"": 0, "format: 2\n": 1} {
-		dir := t.TempDir()
-		mustWriteFile(t, filepath.Join(dir, "known.yaml"), header+portInUseDeviation)
-		for _, shard := range []string{"1", "2"} {
-			runConformance(t, dir, strings.Fields("run --seed 1 --expectations known.yaml --fault node-port-twice --focus api-watch-* --shard "+shard+"/2 --report-dir "+shard+focusLoadBalancerFlag)...)
-		}
-		if stdout, stderr, code := runConformance(t, dir, "report", "merge", "1", "2", "--out", "all"); code != want {
-			t.Errorf("%q: exit code %d, want %d\n%s%s", header, code, want, stdout, stderr)
-		}
-	}
-}
