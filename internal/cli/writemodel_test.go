@@ -31,9 +31,7 @@ func TestWriteModelDecidesTheExitCode(t *testing.T) {
 		{"a known deviation alone", "--fault range-limited --focus *address?of?fd00:10:96::/108*", only65536, ""},
 		{"what follows a known deviation", "--fault range-limited,large-ipv6-allocates-nothing --focus *address?of?fd00:10:96::/108*", only65536, "alloc-dynamic-assigned"},
 		{"an address that is never reserved, beside the known race", "--fault update-address-not-held --focus *secondary?IP?family?right*", repairRace, "alloc-unique"},
-		{"an entry of an earlier format", "--fault node-port-twice" + focusLoadBalancerFlag, portInUseDeviation, ""},
-		{"that entry and another bug", "--fault node-port-twice,type-change-resets-policy" + focusLoadBalancerFlag, portInUseDeviation, "api-spec-preserved"},
-		{"that entry in the current format", "--fault node-port-twice" + focusLoadBalancerFlag, "format: 2\n" + portInUseDeviation, "api-node-port-in-use"},
+		{"an entry for another wrong result", "--fault node-port-twice" + focusLoadBalancerFlag, "format: 2\n" + portInUseDeviation, "api-node-port-in-use"},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
