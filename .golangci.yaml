@@ -51,7 +51,7 @@ linters:
         spec:
           list-mode: lax
           files: ["**/framework/spec/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/yamlcache, github.com/service-conformance/conformance/internal/util/releases]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/releases]
           deny: &everything
             - {pkg: github.com/service-conformance/conformance/framework, desc: imports run one way, see docs/contributing/architecture.md}
             - {pkg: github.com/service-conformance/conformance/internal, desc: imports run one way, see docs/contributing/architecture.md}

@@ -64,7 +64,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - run: make selftest SHARD=${{ matrix.shard }}/4
+      - run: make selftest FLAGS=--shard=${{ matrix.shard }}/4
 
   checks-can-fail:
     runs-on: ubuntu-latest
@@ -82,4 +82,4 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - run: make selftest-complete SHARD=${{ matrix.shard }}/4
+      - run: make selftest FLAGS="--complete --quick --seed ${{ github.run_number }} --shard ${{ matrix.shard }}/4"

@@ -26,7 +26,7 @@ jobs:
         env:
           ALSO: kind-quick race cross lab-quick lab lab-proxy lab-proxy-nftables lab-stays selftest fuzz
         run: |
-          names=$(.ci/run --list | awk '$2 != "nightly" { print $1 }' | jq -Rnc '[inputs] + (env.ALSO | split(" "))')
+          names=$(.ci/run --list | awk '$2 == "every" || $2 == "rotates" { print $1 }' | jq -Rnc '[inputs] + (env.ALSO | split(" "))')
           echo "names=$names" >>"$GITHUB_OUTPUT"
 
   step:

@@ -1,6 +1,6 @@
 package candidate
 
-// Limits on what one check may use at a time on a two-node cluster. `make budget` verifies that checks stay within the pod limits.
+// Limits on what one check may use at a time on a two-node cluster.
 const (
 	// UsualBackends is how many pods a check may start on one node, unless it declares that it needs more.
 	UsualBackends = 2

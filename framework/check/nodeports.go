@@ -59,14 +59,6 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	return nil
 }
 
-// UnusedNodePort returns a port of this worker's share of the static (lower) band of the node port range that no Service has.
-//
-// Deprecated: The server may have leaked that port. Use [ControlPlane.RequestUnusedNodePort].
-func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
-	ginkgo.GinkgoHelper()
-	return cp.unusedNodePorts(ctx)[0]
-}
-
 // RequestUnusedNodePort calls request with a port of the lower (static) band that no Service has, and returns the port and the response. It moves on to
 // the next port if the server has leaked one. Unlike FreeNodePorts, it sends no trial request first, so it suits checks that test requesting a port.
 func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(port int) Response) (port int, response Response) {

@@ -122,19 +122,6 @@ func (r *Report) junitSuites() []junitSuite {
 	return append(suites, r.unexpected(), r.asAWhole())
 }
 
-// releasedClasses keeps the class of the requirements that have moved to another feature, because dashboards key on it.
-var releasedClasses = map[spec.ID]string{
-	spec.ProxyRestartKeepsTraffic:         "KubeProxy",
-	spec.APIIPFamiliesDefault:             "DualStack",
-	spec.APIIPFamiliesNotConfigured:       "DualStack",
-	spec.APIIPFamiliesValues:              "DualStack",
-	spec.APIIPFamiliesAtMostTwo:           "DualStack",
-	spec.APIIPFamilyPolicyDefault:         "DualStack",
-	spec.APIIPFamilyPolicyValues:          "DualStack",
-	spec.APIPreferDualStackOnSingleStack:  "DualStack",
-	spec.APIRequireDualStackOnSingleStack: "DualStack",
-}
-
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
 func (c *CheckVerdict) junit() junitCase {
 	j := junitCase{Classname: "conformance." + c.Suite}
@@ -143,7 +130,7 @@ func (c *CheckVerdict) junit() junitCase {
 	}
 	j.Output, j.Flaky = j.Output+c.retryText(), c.flakyFailures()
 	if first := spec.Default().Get(c.Requirements[0]); first != nil {
-		j.Classname += "." + cmp.Or(releasedClasses[first.ID], first.Feature)
+		j.Classname += "." + first.Feature
 	}
 	if len(c.BlockedBy) > 0 {
 		j.Output = blockedText(c) + "\n" + j.Output

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// This test checks the values, and the escaping of labels. `make readers` checks that the text is valid OpenMetrics.
+// This test checks the values, and the escaping of labels. `.ci/run readers` checks that the text is valid OpenMetrics.
 func TestMetricsCountVerdictsAndTimes(t *testing.T) {
 	must := requirement(t, spec.Must)
 	slow := result(must, "a", check.Conformant)

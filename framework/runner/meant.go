@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
+
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -24,12 +26,12 @@ func meant(id string) string {
 	}
 	var found []suggestion
 	for _, b := range spec.Behaviors() {
-		if d := editDistance(id, b.Name); d <= 3 {
+		if d := levenshtein.ComputeDistance(id, b.Name); d <= 3 {
 			found = append(found, suggestion{b.Name, d})
 		}
 	}
 	for _, r := range spec.Default().Requirements {
-		if d := editDistance(id, string(r.ID)); d <= max(2, len(id)/5) {
+		if d := levenshtein.ComputeDistance(id, string(r.ID)); d <= max(2, len(id)/5) {
 			found = append(found, suggestion{string(r.ID), d})
 		}
 	}
@@ -42,25 +44,4 @@ func meant(id string) string {
 		return ""
 	}
 	return fmt.Sprintf(" (did you mean %s?)", strings.Join(names, ", "))
-}
-
-// editDistance returns the Levenshtein distance between a and b.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		before := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replaced := before
-			if a[i] != b[j] {
-				replaced++
-			}
-			before = row[j+1]
-			row[j+1] = min(replaced, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

@@ -12,8 +12,9 @@ import (
 
 	"github.com/blang/semver/v4"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // Catalogue is the whole specification, in the order of its files.
@@ -78,7 +79,7 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 		if err != nil {
 			return nil, err
 		}
-		parsing.Go(func() { malformed[i] = yamlcache.UnmarshalStrict(data, &files[i]) })
+		parsing.Go(func() { malformed[i] = yaml.UnmarshalStrict(data, &files[i]) })
 	}
 	parsing.Wait()
 	for i, name := range names {

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"sync"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // checkAliases maps a requirement ID and a check's current title to the title that the check had when it was first released.
 var checkAliases = sync.OnceValue(func() (aliases map[ID]map[string]string) {
-	if err := yamlcache.UnmarshalStrict(fixtures.CheckAliases, &aliases); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.CheckAliases, &aliases); err != nil {
 		panic(fmt.Sprintf("embedded check aliases: %v", err))
 	}
 	return aliases

@@ -11,7 +11,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // CheckNames lists the check titles of each requirement. A title's position in its list determines the check's stable ID, so positions
@@ -21,7 +20,7 @@ type CheckNames map[ID][]string
 // DefaultCheckNames returns the embedded names. Callers must not modify them. It panics if the file is invalid, which `make verify` detects.
 var DefaultCheckNames = sync.OnceValue(func() CheckNames {
 	var names CheckNames
-	if err := yamlcache.UnmarshalStrict(fixtures.CheckNames, &names); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.CheckNames, &names); err != nil {
 		panic(fmt.Sprintf("embedded check names: %v", err))
 	}
 	return names

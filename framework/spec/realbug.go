@@ -6,8 +6,9 @@ import (
 	"strings"
 	"sync"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // BugClass says how well the checks cover a public bug report. The classes are model-labelled; docs/contributing/public-bugs.md defines them.
@@ -79,7 +80,7 @@ func RealBugs(id ID) (found []RealBug) {
 func AllRealBugs() []RealBug { return embeddedRealBugs() }
 
 var embeddedRealBugs = sync.OnceValue(func() (all []RealBug) {
-	if err := yamlcache.UnmarshalStrict(fixtures.RealBugs, &all); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.RealBugs, &all); err != nil {
 		panic(fmt.Sprintf("embedded bugs: %v", err))
 	}
 	return all

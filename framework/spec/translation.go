@@ -9,8 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // Languages are the languages of the statements (BCP 47). The English text is normative.
@@ -65,7 +66,7 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 		var f struct {
 			Statements []translationEntry `json:"statements"`
 		}
-		if err := yamlcache.UnmarshalStrict(data, &f); err != nil {
+		if err := yaml.UnmarshalStrict(data, &f); err != nil {
 			bad("%s: %w", name, err)
 			continue
 		}

@@ -17,9 +17,10 @@ import (
 	"strings"
 	"sync"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // Section is the group of messages that one kind of page needs.
@@ -53,7 +54,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 			return nil, fmt.Errorf("read the message translations: %w", err)
 		}
 		messages := map[Section]map[string]string{}
-		if err := yamlcache.UnmarshalStrict(data, &messages); err != nil {
+		if err := yaml.UnmarshalStrict(data, &messages); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		all[language] = messages

@@ -1,5 +1,4 @@
-// Command budget runs all checks against the reference, and counts the requests, servers, pods and memory that each suite uses. It also
-// estimates these for a default run on kind, and compares all counts with a budget file.
+// Command budget counts the requests and pods that each suite uses in a default kind run, on the reference, and compares them with a budget file.
 // The counts do not depend on the speed of the machine, so CI can enforce them.
 //
 //	budget FILE          exit 1 if a count exceeds the budget
@@ -36,9 +35,9 @@ func run(path string, write bool) error {
 		err = json.Unmarshal(data, &budget)
 	}
 	if err != nil && (!write || !errors.Is(err, os.ErrNotExist)) {
-		return fmt.Errorf("read %s: %w; restore it, or delete it and run `make budget-update`", path, err)
+		return fmt.Errorf("read %s: %w; restore it, or delete it and run `make budget UPDATE=1`", path, err)
 	}
-	used, err := measureUsage(os.Stdout)
+	used, err := measureUsage()
 	if err != nil {
 		return err
 	}
@@ -50,7 +49,7 @@ func run(path string, write bool) error {
 		}
 		return wholefile.Write(path, append(data, '\n'), 0o644)
 	case exceeded:
-		return fmt.Errorf("the checks do more work than %s allows; if that is intended, run `make budget-update` and commit the result", path)
+		return fmt.Errorf("the checks do more work than %s allows; if that is intended, run `make budget UPDATE=1` and commit the result", path)
 	}
 	return nil
 }

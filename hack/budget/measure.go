@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"runtime/metrics"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -51,65 +49,40 @@ type quantity struct {
 
 var quantities = []quantity{
 	{"requests", 2, 100, workload.Requests.Load},
-	{"servers", 0, 0, workload.Servers.Load},
 	{"pods", 0, 0, workload.Pods.Load},
-	{"bytesAllocated", 10, 100, bytesAllocated},
 }
 
-func bytesAllocated() int64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(sample)
-	return int64(sample[0].Value.Uint64())
-}
-
-// measureUsage runs all checks on the reference implementation. It then runs the checks of a default kind run, with the reference imitating kind.
+// measureUsage runs the checks of a default kind run, with the reference imitating kind.
 // Checks run one at a time, each on a separate API server, so that a check's counts do not depend on earlier checks.
-func measureUsage(out io.Writer) (usageCounts, error) {
-	options := reference.Options{Seed: seed, Apart: true}
-	whole, err := reference.New(options)
+func measureUsage() (usageCounts, error) {
+	imitation, err := selftest.Setups()[0].Imitate(reference.Options{Seed: seed, Apart: true})
 	if err != nil {
 		return nil, err
 	}
-	imitation, err := selftest.Setups()[0].Imitate(options)
-	if err != nil {
-		return nil, err
-	}
-	used, matrix := usageCounts{}, newKindModel(imitation)
+	backends := &backendCounter{Candidate: imitation}
+	used, atStart, peaks := usageCounts{}, map[string]int64{}, map[string]int{}
 	var failed []error
-	counting := func(add func(r *check.Result, spent map[string]int64), passing ...check.Verdict) check.Sink {
-		spent := map[string]int64{}
-		return func(e check.Event) {
-			r := e.Result
-			if r == nil {
-				matrix.beginCheck(e.Check)
-				for _, q := range quantities {
-					spent[q.name] = -q.readTotal()
-				}
-				return
-			}
-			if !slices.Contains(passing, r.Verdict) {
-				failed = append(failed, fmt.Errorf("%s is %s, so its counts are incomplete; `conformance run` shows why", e.DisplayName(), r.Verdict))
-			}
+	count := func(e check.Event) {
+		r := e.Result
+		if r == nil {
 			for _, q := range quantities {
-				spent[q.name] += q.readTotal()
+				atStart[q.name] = q.readTotal()
 			}
-			add(r, spent)
+			return
 		}
-	}
-	bySuite := func(r *check.Result, spent map[string]int64) {
+		if r.Verdict == check.NonConformant || r.Verdict == check.Unknown {
+			failed = append(failed, fmt.Errorf("%s is %s, so its counts are incomplete; `conformance run` shows why", e.DisplayName(), r.Verdict))
+		}
 		group := budgetGroupOf(r)
 		if used[group] == nil {
 			used[group] = map[string]int64{}
 		}
-		for name, n := range spent {
-			used[group][name] += n
+		for _, q := range quantities {
+			used[group][q.name] += q.readTotal() - atStart[q.name]
 		}
+		peaks[r.Check] = backends.takePeak()
 	}
 	ctx := context.Background()
-	runner.InTurn(ctx, []runner.Turn{
-		{Options: runner.Options{Selection: runner.Selection{Slow: true}, Candidate: whole, Seed: seed, Sink: counting(bySuite, check.Conformant, check.NotApplicable)}},
-		{Options: runner.Options{Candidate: matrix, Sink: counting(matrix.endCheck, check.Conformant, check.NotApplicable, check.NotJudged)}},
-	})
-	used[kindGroup] = matrix.printTotals(out)
-	return used, errors.Join(append(failed, checkQuickPods(matrix.peakBackendsByCheck), whole.Close(ctx), matrix.Close(ctx))...)
+	runner.InTurn(ctx, []runner.Turn{{Options: runner.Options{Candidate: backends, Seed: seed, Sink: count}}})
+	return used, errors.Join(append(failed, checkQuickPods(peaks), imitation.Close(ctx))...)
 }

@@ -1,5 +1,5 @@
 // Package pagetest tests rendered pages in a real browser. It is a separate module, so that the program does not depend
-// on the browser driver. `make page` renders the pages and runs it.
+// on the browser driver. `.ci/run page` renders the pages and runs it.
 package pagetest
 
 import (
@@ -32,12 +32,12 @@ type view struct {
 
 var views = []view{{"desktop-light", 1200, 900, "light"}, {"desktop-dark", 1200, 900, "dark"}, {"phone-light", 360, 740, "light"}, {"phone-dark", 360, 740, "dark"}}
 
-// dirFromEnv returns the directory that `make page` has put in the given environment variable.
+// dirFromEnv returns the directory that `.ci/run page` has put in the given environment variable.
 func dirFromEnv(t *testing.T, variable string) string {
 	t.Helper()
 	dir := os.Getenv(variable)
 	if dir == "" {
-		t.Fatalf("%s is not set: run make page", variable)
+		t.Fatalf("%s is not set: run .ci/run page", variable)
 	}
 	return dir
 }

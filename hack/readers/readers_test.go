@@ -1,5 +1,5 @@
 // Package readers parses the output of a run with the third-party programs that consume it. It is a separate module, so
-// that the program does not depend on them. `make readers` runs it.
+// that the program does not depend on them. `.ci/run readers` runs it.
 package readers
 
 import (
@@ -20,7 +20,7 @@ func readOutputFile(t *testing.T, name string) []byte {
 	t.Helper()
 	dir := os.Getenv("REPORT")
 	if dir == "" {
-		t.Fatal("REPORT is not set: run make readers")
+		t.Fatal("REPORT is not set: run .ci/run readers")
 	}
 	data, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil {

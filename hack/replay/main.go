@@ -1,6 +1,6 @@
 // Command replay validates the scripts of `conformance report defect --script`. For each API and allocation fault
 // (injectable bug), it does what a user would: it runs the checks with the fault, asks for the script, and runs that against
-// `conformance serve`. The script must exit 1 with the fault and 0 without. `make replay` and `make replay-sample` run it.
+// `conformance serve`. The script must exit 1 with the fault and 0 without. `make replay` runs it.
 package main
 
 import (

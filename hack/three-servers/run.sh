@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests three real API servers on one etcd, behind a load balancer that picks one for each request. They run on the loopback
-# device of a network namespace of their own. Needs Linux, iproute2, openssl and curl; `make three-servers` builds the rest.
+# device of a network namespace of their own. Needs Linux, iproute2, openssl and curl; `.ci/run three-servers` builds the rest.
 #
 #   hack/three-servers/run.sh DIRECTORY [FLAG...]
 #

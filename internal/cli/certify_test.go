@@ -162,11 +162,7 @@ func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	if all := r.ByID(); !all[spec.AllocRecordSurvivesRestart].OutOfScope || all[spec.APIPortNamesUnique].OutOfScope {
 		t.Errorf("requirements %+v", r.Requirements)
 	}
-	suite, err := currentSuiteInfo()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if findings, _ := bundle.VerifyResults(r, suite); len(findings) > 0 {
+	if findings, _ := bundle.VerifyResults(r); len(findings) > 0 {
 		t.Errorf("findings %q", findings)
 	}
 }

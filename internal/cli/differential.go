@@ -2,19 +2,15 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 
 	"github.com/spf13/cobra"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
@@ -22,11 +18,11 @@ import (
 func newDifferential() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "differential",
-		Short: "compare the reference implementation with real components, using random or recorded inputs",
+		Short: "compare an API server with recorded responses of kube-apiserver",
 		Args:  rejectArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newDifferentialReplay(), newDifferentialAPI(), newDifferentialEndpoints(), newDifferentialDNS(), newDifferentialTraffic())
+	cmd.AddCommand(newDifferentialReplay())
 	return cmd
 }
 
@@ -68,11 +64,7 @@ func newDifferentialReplay() *cobra.Command {
 // loadDifferentialCases reads the cases in files, or the built-in cases if files is empty.
 func loadDifferentialCases(files []string) ([]differential.Case, error) {
 	if len(files) == 0 {
-		dir, err := fs.Sub(fixtures.Differential, "differential")
-		if err != nil {
-			return nil, err
-		}
-		return differential.Load(dir)
+		return differential.Recorded()
 	}
 	cases := make([]differential.Case, len(files))
 	for i, file := range files {
@@ -89,11 +81,7 @@ func loadDifferentialCases(files []string) ([]differential.Case, error) {
 
 // startReferenceServer starts a dual-stack reference API server in this process.
 func startReferenceServer() (differential.Server, func(), error) {
-	ranges, err := spec.ParseServiceCIDRs("10.96.0.0/24,fd00:10:96::/112")
-	if err != nil {
-		return differential.Server{}, nil, err
-	}
-	reference, err := apiserver.New(apiserver.Options{ServiceCIDRs: ranges})
+	reference, err := apiserver.New(apiserver.Options{ServiceCIDRs: differential.RecordedRanges()})
 	if err != nil {
 		return differential.Server{}, nil, err
 	}
@@ -105,22 +93,11 @@ func startReferenceServer() (differential.Server, func(), error) {
 }
 
 func replayCases(ctx context.Context, out io.Writer, server differential.Server, cases []differential.Case) error {
-	bad := 0
-	for _, c := range cases {
-		differences, err := differential.Replay(ctx, server, c)
-		if err != nil {
-			return harnessError("%s %s: %w", c.Class, c.Name, err)
-		}
-		if len(differences) > 0 {
-			bad++
-			fmt.Fprintf(out, "%s %s\n", c.Class, c.Name)
-		}
-		for _, d := range differences {
-			fmt.Fprintf(out, "  %s\n", d)
-		}
+	same, err := differential.ReplayAll(ctx, out, server, cases)
+	if err != nil {
+		return harnessError("%w", err)
 	}
-	fmt.Fprintf(out, "%d of %d cases got the expected responses\n", len(cases)-bad, len(cases))
-	if bad > 0 {
+	if !same {
 		return &exitError{report.ExitNonConformant, nil}
 	}
 	return nil

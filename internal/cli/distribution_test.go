@@ -53,14 +53,10 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 }
 
 func TestOnlyAnImpliedFeatureCanBeUnserved(t *testing.T) {
-	suite, err := currentSuiteInfo()
-	if err != nil {
-		t.Fatal(err)
-	}
 	for feature, valid := range map[string]bool{spec.FeatureExternalIPs: true, spec.FeatureSCTP: false, spec.FeatureHealthCheckNodePort: false} {
 		run := report.Run{Selection: &report.Selection{Profiles: []spec.Profile{spec.ProfileDistribution, spec.FeatureSCTP}, Focus: []string{"none"}}}
 		run.Candidate.Unserved = []string{feature}
-		findings, _ := bundle.VerifyResults(report.Build(run, nil), suite)
+		findings, _ := bundle.VerifyResults(report.Build(run, nil))
 		if valid == slices.ContainsFunc(findings, func(f string) bool { return strings.Contains(f, feature) }) {
 			t.Errorf("%s: findings %q", feature, findings)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/framework/runner"
+
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/reference"
@@ -148,7 +150,7 @@ func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 		needs = append(needs, string(n))
 	}
 	field("explain-needs", strings.Join(needs, ", "))
-	for _, d := range checksByRequirement()[r.ID] {
+	for _, d := range runner.ChecksByRequirement()[r.ID] {
 		on := ""
 		if len(d.ServiceCIDRs) > 0 {
 			on = "\n" + under + words.In(language, "explain-on") + " " + strings.Join(d.ServiceCIDRs, ", ")

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"text/tabwriter"
 
+	"github.com/service-conformance/conformance/framework/runner"
+
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -30,7 +32,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 			if slices.ContainsFunc(selectionFlags, f.flagSet.Changed) {
 				return f.listSelectedChecks(cmd.OutOrStdout(), format)
 			}
-			out, catalogue, checks := cmd.OutOrStdout(), spec.Default(), checksByRequirement()
+			out, catalogue, checks := cmd.OutOrStdout(), spec.Default(), runner.ChecksByRequirement()
 			switch format {
 			case "table":
 				w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
@@ -59,7 +61,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 				}
 				return printJSON(out, rows)
 			case "markdown":
-				fmt.Fprint(out, renderSpecification())
+				fmt.Fprint(out, runner.Specification())
 			default:
 				return usage("unknown format %q; use table, json or markdown", format)
 			}
@@ -104,26 +106,4 @@ func (f *runFlags) listSelectedChecks(out io.Writer, format string) error {
 	}
 	fmt.Fprintf(w, "%d of %d checks\n", len(checks), len(p.Declarations))
 	return w.Flush()
-}
-
-func checksByRequirement() map[spec.ID][]check.Declaration {
-	byID := map[spec.ID][]check.Declaration{}
-	for _, d := range check.All() {
-		for _, id := range d.Requirements {
-			byID[id] = append(byID[id], d)
-		}
-	}
-	return byID
-}
-
-// renderSpecification returns the text of docs/reference/specification.md.
-func renderSpecification() string {
-	checks := checksByRequirement()
-	return spec.Default().Markdown(func(id spec.ID) []string {
-		var names []string
-		for _, d := range checks[id] {
-			names = append(names, spec.TitledCheck(d.Name))
-		}
-		return names
-	})
 }

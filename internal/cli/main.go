@@ -121,7 +121,7 @@ func newRoot() *cobra.Command {
 	addGroup(root, "Commands to test an implementation:", newRun(), newDoctor(), newInit(), newCertify(), newCleanup())
 	addGroup(root, readingCommands, newList(), newExplain(), newReport())
 	addGroup(root, "Commands to prepare an environment:", newOutside(), newImage(), newLab())
-	addGroup(root, "Commands for maintainers of this suite:", newSelftest(), newDifferential(), newServe(), newVerify())
+	addGroup(root, "Commands for maintainers of this suite:", newSelftest(), newDifferential(), newServe())
 	root.AddCommand(newVersion(), newAgent())
 	root.PersistentPreRunE = trimListFlags
 	root.SetFlagErrorFunc(simplifyFlagError)

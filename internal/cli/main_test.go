@@ -18,7 +18,6 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
-	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // TestMain makes the test binary act as the conformance program if runAsProgramEnvVar is set, so that tests can run it as a child process.
@@ -27,7 +26,6 @@ func TestMain(m *testing.M) {
 	if digest := os.Getenv(programDigestEnvVar); digest != "" {
 		executableDigest = func() (string, error) { return digest, nil }
 	}
-	yamlcache.Dir = os.Getenv(yamlCacheDirEnvVar)
 	if os.Getenv(runAsProgramEnvVar) != "" || os.Getenv("CONFORMANCE_WORKER") != "" {
 		os.Exit(Main())
 	}
@@ -41,16 +39,12 @@ func TestMain(m *testing.M) {
 	if digest, err := executableDigest(); err == nil {
 		os.Setenv(programDigestEnvVar, digest)
 	}
-	os.Setenv(yamlCacheDirEnvVar, sharedCacheDir())
 	code := m.Run()
 	os.RemoveAll(sharedCacheDir())
 	os.Exit(code)
 }
 
 const runAsProgramEnvVar, programDigestEnvVar = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
-
-// yamlCacheDirEnvVar passes yamlcache.Dir to child processes.
-const yamlCacheDirEnvVar = "CONFORMANCE_TEST_DECODED_FIXTURES"
 
 // largeFillChecks matches the checks that fill a large Service CIDR. Tests can skip them, because checks of small CIDRs send the same kinds of requests.
 var largeFillChecks = []string{"*divides added*", "* of 10.96.0.0/19?*", "* of 10.96.0.0/20", "* of 10.96.0.0/21", "* of 10.96.0.0/22"}
@@ -191,13 +185,6 @@ func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
 		if err != nil || code != report.ExitUnknown || !strings.Contains(string(data), "also provide 10.97.0.0/16") {
 			t.Errorf("exit code %d, error %v\n%s%s%s", code, err, stdout, stderr, data)
 		}
-	}
-}
-
-func TestCatalogueChecksAndFaultsAgree(t *testing.T) {
-	t.Parallel()
-	if _, stderr, code := runConformance(t, t.TempDir(), "verify"); code != 0 {
-		t.Error(stderr)
 	}
 }
 

@@ -9,22 +9,6 @@ import (
 	"testing"
 )
 
-func TestVerifyRejectsStaleFigures(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	for text, want := range map[string]string{
-		figuresStartMarker + "3 checks\n" + figuresEndMarker: "README.md is stale",
-		"# Another project\n":                                "no place for the figures",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, "README.md"), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if _, stderr, code := runConformance(t, dir, "verify", "README.md"); code == 0 || !strings.Contains(stderr, want) {
-			t.Errorf("exit code %d, want an error with %q:\n%s", code, want, stderr)
-		}
-	}
-}
-
 func TestDocumentedLinksResolve(t *testing.T) {
 	anchors := map[string][]string{}
 	relativeLink := regexp.MustCompile(`\]\(([^):#\s]*)(?:#([^)\s]+))?\)`)

@@ -53,7 +53,7 @@ func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 		if want, known := expected[name]; err == nil && !known {
 			t.Errorf("reports/%s belongs to no report", name)
 		} else if !bytes.Equal(got, want) {
-			t.Errorf("reports/%s is stale: run `make reports`", name)
+			t.Errorf("reports/%s is stale: run `make generate`", name)
 		}
 		delete(expected, name)
 		return err
@@ -62,7 +62,7 @@ func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range expected {
-		t.Errorf("reports/%s is missing: run `make reports`", name)
+		t.Errorf("reports/%s is missing: run `make generate`", name)
 	}
 }
 

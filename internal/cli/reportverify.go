@@ -11,7 +11,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -109,7 +108,7 @@ func (v *bundleVerifier) verify(path string) (r *report.Report, findings, notes 
 		}
 		findings = []string{strings.TrimPrefix(err.Error(), path+": ")}
 	} else {
-		findings, notes = bundle.VerifyResults(r, v.suite)
+		findings, notes = bundle.VerifyResults(r)
 	}
 	if v.key != nil {
 		if finding := files.VerifySignature(v.key); finding != "" {
@@ -138,18 +137,8 @@ func readVerifiedReport(path string) (*report.Report, error) {
 	return r, err
 }
 
-// currentSuiteInfo describes this binary and its checks, for verifying bundles.
+// currentSuiteInfo describes this binary, for verifying bundles.
 func currentSuiteInfo() (bundle.Suite, error) {
 	program, err := executableDigest()
-	return bundle.Suite{
-		Program:   program,
-		ReadClaim: parseBundleClaim,
-		Checks: func(s *report.Selection) (names []string) {
-			claim := runner.Selection{Slow: s.Slow, Features: s.Features, Profiles: s.Profiles, ClaimedSuites: s.ClaimedSuites}
-			for _, d := range claim.Plan().Selected() {
-				names = append(names, d.Name)
-			}
-			return names
-		},
-	}, err
+	return bundle.Suite{Program: program, ReadClaim: parseBundleClaim}, err
 }

@@ -115,7 +115,7 @@ func (f *runFlags) buildOptionTable() options.Table {
 			{Name: "surroundings", Value: &f.lab.surroundings, Help: "how the upstream network treats unused addresses: unreachable (default), silent, resetting or accepting"},
 		}, proxyOptions(&f.lab.proxy), serverOptions(&f.lab.servers)).For(local, tierLab),
 		options.Table{
-			{Name: "kubernetes-version", Value: &f.version, IgnoredOn: tierCluster, Hint: "a cluster has its own version, which on kind comes from --node-image", Help: "Kubernetes version that the lab runs or the reference follows"},
+			{Name: "kubernetes-version", Value: &f.version, Hint: "a cluster has its own version, which on kind comes from --node-image", Help: "Kubernetes version that the lab runs or the reference follows"},
 		}.For(local, tierLab, tierReference),
 		options.Table{
 			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},

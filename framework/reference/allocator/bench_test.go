@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// BenchmarkAllocateRelease takes an address and gives it back, in ranges filled to different levels. The module in bench/
-// compares with Kubernetes' own allocator.
+// BenchmarkAllocateRelease takes an address and gives it back, in ranges filled to different levels.
 func BenchmarkAllocateRelease(b *testing.B) {
 	for _, prefix := range []string{"10.96.0.0/16", "10.0.0.0/8", "fd00::/64"} {
 		for _, percent := range []uint64{0, 50, 90, 99} {

@@ -147,12 +147,8 @@ func New(options Options) (*Server, error) {
 	return s, nil
 }
 
-// The rules that the reference follows are those of these minor versions of Kubernetes 1. Later supported
-// releases have the same rules as NewestMinor.
-const (
-	OldestMinor = 25
-	NewestMinor = 37
-)
+// oldestMinor is the oldest minor version of Kubernetes 1 whose rules the reference can follow.
+const oldestMinor = 25
 
 // MinorVersion reads the 37 of "v1.37.1".
 func MinorVersion(version string) (int, error) {
@@ -161,8 +157,8 @@ func MinorVersion(version string) (int, error) {
 		return 0, err
 	}
 	_, newest := spec.SupportedRange()
-	if v.Minor < OldestMinor || v.Minor > newest.Minor {
-		return 0, fmt.Errorf("the reference does not know the rules of Kubernetes %s: it follows v1.%d to v1.%d", version, OldestMinor, newest.Minor)
+	if v.Minor < oldestMinor || v.Minor > newest.Minor {
+		return 0, fmt.Errorf("the reference does not know the rules of Kubernetes %s: it follows v1.%d to v1.%d", version, oldestMinor, newest.Minor)
 	}
 	return v.Minor, nil
 }
@@ -225,7 +221,6 @@ func (s *Server) startLocked() error {
 	if err != nil {
 		return fmt.Errorf("reference API server cannot listen on %s (is the port in use?): %w", address, err)
 	}
-	workload.Servers.Add(1)
 	s.address, s.socket = listener.Addr().String(), listener
 	running, stop := context.WithCancel(context.Background())
 	s.stop = stop

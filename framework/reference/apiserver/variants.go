@@ -36,7 +36,7 @@ var (
 func EffectiveMinor(version string, variants variant.Set) (int, error) {
 	minor, err := MinorVersion(version)
 	if err == nil && variants.Has(emulatedVersionVariant) {
-		minor = max(minor-2, OldestMinor)
+		minor = max(minor-2, oldestMinor)
 	}
 	return minor, err
 }

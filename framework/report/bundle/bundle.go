@@ -12,7 +12,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/util/owned"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
@@ -131,10 +130,6 @@ type Suite struct {
 	Program string
 	// ReadClaim reads an implementation file.
 	ReadClaim func(data []byte) (Claim, error)
-	// Claimed returns the claimed requirements that have a check. It may be nil, because Verify gets them from the catalogue instead.
-	Claimed func(c Claim) map[spec.ID]bool
-	// Checks returns the names of the checks that the given selection runs. Verify never calls it, and only tests whether it is nil.
-	Checks func(*report.Selection) []string
 }
 
 // Unseal removes the manifest, checksums and signature from an unmodified bundle, which turns it back into a report directory.

@@ -32,17 +32,13 @@ func (a *resultVerifier) addFinding(format string, args ...any) {
 
 // VerifyResults verifies a decoded report against its catalogue: every check exists and tests the right requirements,
 // every known deviation was published, "not applicable" follows from the claim, and a complete run lacks no check.
-func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
+func VerifyResults(r *report.Report) (findings, notes []string) {
 	a := &resultVerifier{Report: r, selection: cmp.Or(r.Selection, &report.Selection{}), cidrsByCheck: map[string][]string{}}
 	a.claim = verdict.Claim{Profiles: a.selection.Profiles, Features: a.selection.Features, Unserved: r.Candidate.Unserved}
 	for _, c := range r.Checks {
 		a.cidrsByCheck[c.Check] = append(a.cidrsByCheck[c.Check], c.ServiceCIDR)
 	}
-	var declared []catalogues.Check
-	if r.Catalogue == spec.Digest() && suite.Checks != nil {
-		declared = check.Plan(check.All()).Index()
-	}
-	a.index = catalogues.Lookup(r.Catalogue, declared)
+	a.index = catalogues.Lookup(r.Catalogue)
 	if a.index == nil {
 		a.addFinding("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)
 		return a.findings, nil

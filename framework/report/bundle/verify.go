@@ -41,7 +41,7 @@ func Verify(files Files, suite Suite) (r *report.Report, findings, notes []strin
 	m, all := verifyManifest(files, r)
 	all = append(all, verifySelection(r)...)
 	all = append(all, verifyClaim(files, r, suite)...)
-	results, notes := VerifyResults(r, suite)
+	results, notes := VerifyResults(r)
 	all = slices.Concat(all, results, verifyDeviations(r))
 	if !r.Interrupted && r.NotRun == 0 { // for an unfinished run, verifySelection has already added a finding
 		all = append(all, Uncovered(r)...)

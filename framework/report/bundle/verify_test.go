@@ -99,7 +99,7 @@ func contentFindings(files Files, r *report.Report) []string {
 	if problems := r.Problems(); len(problems) > 0 {
 		return []string{problems[0].Error()}
 	}
-	if findings, _ := VerifyResults(r, Suite{}); len(findings) > 0 {
+	if findings, _ := VerifyResults(r); len(findings) > 0 {
 		return findings
 	}
 	return verifyRenderedByOtherBuild(files, r)
@@ -165,7 +165,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 	for want, edit := range edits {
 		r := cloneReport(original)
 		edit(r)
-		if findings, _ := VerifyResults(r, Suite{}); len(findings) == 0 || !strings.Contains(findings[0], want) {
+		if findings, _ := VerifyResults(r); len(findings) == 0 || !strings.Contains(findings[0], want) {
 			t.Errorf("findings %q, want %q", findings, want)
 		}
 	}
@@ -190,7 +190,7 @@ func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 			}
 		}
 		r.Candidate.DataPlane.Name = "another-proxy"
-		if findings, _ := VerifyResults(r, Suite{}); (len(findings) > 0) != wantRejected {
+		if findings, _ := VerifyResults(r); (len(findings) > 0) != wantRejected {
 			t.Errorf("%s: findings %q", path, findings)
 		}
 	}

@@ -51,8 +51,6 @@ type Option struct {
 	Tiers []string
 	// Excludes lists the options that cannot be combined with this one. A command-line flag overrides a conflicting option in a file.
 	Excludes []string
-	// IgnoredOn is a tier outside Tiers on which the option causes a warning instead of an error, because an earlier release accepted it there.
-	IgnoredOn string
 	// Hint is appended to the message for using the option on the wrong tier. It says what to use instead.
 	Hint string
 }
@@ -151,14 +149,14 @@ func (t Table) TrimLists() {
 	}
 }
 
-// CheckTier returns an error if the user set an option that does not apply to tier. A default value, an Internal option or the IgnoredOn tier gives only a warning.
+// CheckTier returns an error if the user set an option that does not apply to tier. A default value or an Internal option gives only a warning.
 func (t Table) CheckTier(flags *pflag.FlagSet, tier string) (warnings []string, err error) {
 	for _, o := range t {
 		if !flags.Changed(o.Name) || len(o.Tiers) == 0 || slices.Contains(o.Tiers, tier) {
 			continue
 		}
 		message := strings.TrimSuffix(fmt.Sprintf("--%s is for --tier %s; %s", o.Name, strings.Join(o.Tiers, " or "), o.Hint), "; ")
-		if flag := flags.Lookup(o.Name); flag.Value.String() != flag.DefValue && o.IgnoredOn != tier && o.Traits&Internal == 0 {
+		if flag := flags.Lookup(o.Name); flag.Value.String() != flag.DefValue && o.Traits&Internal == 0 {
 			return nil, errors.New(message)
 		}
 		warnings = append(warnings, message+" (ignored)")

@@ -95,7 +95,7 @@ func Requirements(digest string) *spec.Catalogue {
 	if digest == spec.Digest() {
 		return spec.Default()
 	}
-	if index := Lookup(digest, nil); index != nil {
+	if index := Lookup(digest); index != nil {
 		return index.Requirements
 	}
 	return nil
@@ -104,7 +104,7 @@ func Requirements(digest string) *spec.Catalogue {
 // StableName returns a name for the check that stays the same across catalogues, even if its title was reworded.
 func StableName(digest, name string) string {
 	if digest != spec.Digest() {
-		if index := Lookup(digest, nil); index != nil && len(index.Checks[name]) > 0 {
+		if index := Lookup(digest); index != nil && len(index.Checks[name]) > 0 {
 			return index.Checks[name][0].Stable
 		}
 	}
@@ -115,7 +115,7 @@ func StableName(digest, name string) string {
 // empty until `make generate` has written it.
 func CurrentChecks(declared []Check) map[string][]Check {
 	if _, err := fs.Stat(fixtures.Catalogues, indexFileName(Version(spec.Digest()))); err == nil && len(declared) == 0 {
-		return Lookup(spec.Digest(), nil).Checks
+		return Lookup(spec.Digest()).Checks
 	}
 	all := map[string][]Check{}
 	for i := range declared {
@@ -127,24 +127,19 @@ func CurrentChecks(declared []Check) map[string][]Check {
 var indexCache sync.Map // maps a catalogue digest to its *Index
 
 // OfVersion returns the index of a published catalogue version.
-func OfVersion(version int) *Index { return Lookup(spec.Publications()[version-1].Digest, nil) }
+func OfVersion(version int) *Index { return Lookup(spec.Publications()[version-1].Digest) }
 
-// Lookup returns the index of the catalogue with the given digest, or nil if this binary does not know it. For the binary's own catalogue,
-// the index is built from the declared checks, if any are given. Lookup panics if the embedded files are broken, which `make verify` rules
-// out. It is safe for concurrent use; callers must not modify the result.
-func Lookup(digest string, declared []Check) *Index {
-	version, live := Version(digest), digest == spec.Digest() && len(declared) > 0
+// Lookup returns the index of the catalogue with the given digest, or nil if this binary does not know it. It panics if the embedded files
+// are broken, which `make verify` rules out. It is safe for concurrent use; callers must not modify the result.
+func Lookup(digest string) *Index {
+	version := Version(digest)
 	if version == 0 {
 		return nil
 	}
-	if index, ok := indexCache.Load(digest); ok && !live {
+	if index, ok := indexCache.Load(digest); ok {
 		return index.(*Index)
 	}
-	load := func() (recordSet, error) { return loadRecords(fixtures.Catalogues, version) }
-	if live {
-		load = func() (recordSet, error) { return currentRecords(fixtures.Catalogues, declared) }
-	}
-	all, err := load()
+	all, err := loadRecords(fixtures.Catalogues, version)
 	var index *Index
 	if err == nil {
 		index, err = all.index()
@@ -152,9 +147,7 @@ func Lookup(digest string, declared []Check) *Index {
 	if err != nil {
 		panic(fmt.Sprintf("embedded index of catalogue %d: %v", version, err))
 	}
-	if !live {
-		indexCache.Store(digest, index)
-	}
+	indexCache.Store(digest, index)
 	return index
 }
 

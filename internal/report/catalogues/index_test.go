@@ -13,7 +13,7 @@ import (
 
 func TestEveryPublishedCatalogueHasAConsistentIndex(t *testing.T) {
 	for i, p := range spec.Publications() {
-		index := Lookup(p.Digest, nil)
+		index := Lookup(p.Digest)
 		if Name(p.Digest) != strconv.Itoa(i+1) || len(index.Checks) == 0 || len(index.Deviations) == 0 {
 			t.Errorf("catalogue %d is named %s, with %d checks and %d deviations", i+1, Name(p.Digest), len(index.Checks), len(index.Deviations))
 		}
@@ -23,7 +23,7 @@ func TestEveryPublishedCatalogueHasAConsistentIndex(t *testing.T) {
 			}
 		}
 	}
-	if Lookup("sha256:00", nil) != nil {
+	if Lookup("sha256:00") != nil {
 		t.Error("an unknown catalogue has an index")
 	}
 }

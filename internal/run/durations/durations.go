@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Records holds the durations of checks on kind in milliseconds, keyed by check name and then by Service CIDR. `make durations` records them.
+// Records holds the durations of checks on kind in milliseconds, keyed by check name and then by Service CIDR. hack/durations records them.
 type Records map[string]map[string]int64
 
 // Milliseconds returns the named check's duration on cidr or, if none is recorded, its longest duration. It returns 0 for an unknown check.

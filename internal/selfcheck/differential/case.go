@@ -10,11 +10,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/netip"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/service-conformance/conformance/fixtures"
 
 	"go.yaml.in/yaml/v3"
 
@@ -84,6 +87,20 @@ type Answer struct {
 	Object map[string]any `yaml:"object"`
 	// Or is an equally valid response, for example when the result depends on whether storage has been compacted.
 	Or *Answer `yaml:"or"`
+}
+
+// RecordedRanges returns the Service CIDRs of the server whose responses were recorded.
+func RecordedRanges() []netip.Prefix {
+	return []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24"), netip.MustParsePrefix("fd00:10:96::/112")}
+}
+
+// Recorded returns the built-in cases.
+func Recorded() ([]Case, error) {
+	folder, err := fs.Sub(fixtures.Differential, "differential")
+	if err != nil {
+		return nil, err
+	}
+	return Load(folder)
 }
 
 // Load reads the *.yaml cases in a directory, and returns them sorted by Case.Class.

@@ -2,15 +2,12 @@ package differential
 
 import (
 	"context"
-	"io/fs"
 	"net/http"
-	"net/netip"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
@@ -19,11 +16,7 @@ func TestMain(m *testing.M) { os.Exit(leaktest.Run(m)) }
 
 func recordedCases(t *testing.T) []Case {
 	t.Helper()
-	folder, err := fs.Sub(fixtures.Differential, "differential")
-	if err != nil {
-		t.Fatal(err)
-	}
-	cases, err := Load(folder)
+	cases, err := Recorded()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +26,7 @@ func recordedCases(t *testing.T) []Case {
 // startReference starts a reference API server that is closed when the test ends.
 func startReference(t *testing.T) Server {
 	t.Helper()
-	reference, err := apiserver.New(apiserver.Options{ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24"), netip.MustParsePrefix("fd00:10:96::/112")}})
+	reference, err := apiserver.New(apiserver.Options{ServiceCIDRs: RecordedRanges()})
 	if err != nil {
 		t.Fatal(err)
 	}

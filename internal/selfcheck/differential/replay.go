@@ -271,3 +271,23 @@ func toJSON(value any) string {
 	}
 	return string(data)
 }
+
+// ReplayAll replays the cases on a server and prints the unexpected responses. It reports whether there were none.
+func ReplayAll(ctx context.Context, out io.Writer, server Server, cases []Case) (bool, error) {
+	bad := 0
+	for _, c := range cases {
+		differences, err := Replay(ctx, server, c)
+		if err != nil {
+			return false, fmt.Errorf("%s %s: %w", c.Class, c.Name, err)
+		}
+		if len(differences) > 0 {
+			bad++
+			fmt.Fprintf(out, "%s %s\n", c.Class, c.Name)
+		}
+		for _, d := range differences {
+			fmt.Fprintf(out, "  %s\n", d)
+		}
+	}
+	fmt.Fprintf(out, "%d of %d cases got the expected responses\n", len(cases)-bad, len(cases))
+	return bad == 0, nil
+}

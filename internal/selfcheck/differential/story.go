@@ -2,7 +2,6 @@ package differential
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/url"
@@ -26,25 +25,6 @@ type Request struct {
 	Type   string `json:"type,omitempty"`
 	Accept string `json:"accept,omitempty"`
 	Body   string `json:"body,omitempty"`
-}
-
-// ParseStory decodes and validates a saved sequence.
-func ParseStory(data []byte) (Story, error) {
-	var s Story
-	decoder := json.NewDecoder(strings.NewReader(string(data)))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&s); err != nil {
-		return s, err
-	}
-	if len(s.Steps) == 0 {
-		return s, errors.New("the sequence must contain at least one request")
-	}
-	for i, r := range s.Steps {
-		if method, path, ok := strings.Cut(r.Request, " "); !ok || method == "" || !strings.HasPrefix(path, "/") {
-			return s, fmt.Errorf("request %d must be a method and a path, got %q", i+1, r.Request)
-		}
-	}
-	return s, nil
 }
 
 // maxStepsPerSequence is the maximum length of a generated sequence.
@@ -110,7 +90,6 @@ var resourceKinds = []resourceKind{
 	{2, "/api/v1/namespaces/{namespace}/endpoints", "v1", "Endpoints", false, generator.randomObjectName, generator.randomEndpoints},
 	{1, cidrsPath, "networking.k8s.io/v1", "ServiceCIDR", false, func(t generator) string { return "{namespace}-" + t.randomObjectName() }, generator.randomServiceCIDR},
 	{2, ipAddressesPath, "networking.k8s.io/v1", "IPAddress", false, generator.randomAddressPlaceholder, generator.randomIPAddress},
-	{0, podsPath, "v1", "Pod", true, nil, nil},
 }
 
 // isClusterScoped reports whether objects of this kind have no namespace, and so are visible to other sequences.

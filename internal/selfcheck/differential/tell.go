@@ -31,8 +31,6 @@ type Told struct {
 	What, Reference, Real string
 	// Tolerated is the name of the tolerance (an accepted, known difference) that covers this difference, or is empty.
 	Tolerated string
-	// Listed is true if the servers' EndpointSlices or Endpoints differ, not their responses. The field What then starts with "slices" or "endpoints".
-	Listed bool
 }
 
 func (d Told) String() string {
@@ -50,10 +48,6 @@ func (d Told) Class() string {
 	if method == http.MethodPatch {
 		method += " (" + strings.TrimSuffix(strings.TrimPrefix(d.Request.Type, "application/"), "+json") + ")"
 	}
-	if d.Listed {
-		where, _, _ := strings.Cut(d.What, " ")
-		return method + " " + about + ": " + where
-	}
 	values := ""
 	if d.What == "code" || d.What == "causes" || d.What == "reason" {
 		values = fmt.Sprintf(" %s / %s", d.Reference, d.Real)
@@ -67,14 +61,9 @@ var (
 	bracketedIndexPattern = regexp.MustCompile(`\[\d+\]`)
 )
 
-// Tolerance implements random.Difference.
-func (d Told) Tolerance() string { return d.Tolerated }
-
 // Pair is the reference and a real API server, with the same Service CIDRs.
 type Pair struct {
 	Reference, Real Server
-	// Following is how long the real controllers may take to react to a request. Zero means ten seconds.
-	Following time.Duration
 	// Requests counts the sequence steps sent to each server.
 	Requests atomic.Int64
 }
@@ -398,37 +387,7 @@ func (t *sequenceRun) normalizeText(text string) string {
 
 // Compare sends a sequence to both servers, up to the first difference that is not tolerated, and returns all differences
 // in order. An error means that a server did not respond.
-func (p *Pair) Compare(ctx context.Context, slot int, s Story) ([]Told, error) {
-	last := false
-	before := func(reference *sequenceRun, r Request) (err error) {
-		last, err = reference.deletesServiceAddress(ctx, r)
-		return err
-	}
-	return p.runSequence(ctx, slot, s, before, func(step *exchange) (found []Told, ends bool, err error) {
-		for _, d := range diffResponses(step.want, step.got) {
-			d.Request = step.request
-			if t := toleranceOf(&d); t != nil {
-				d.Tolerated = t.Name
-				ends = ends || t.Ends
-			} else {
-				ends = true
-			}
-			found = append(found, d)
-		}
-		return found, ends || last, nil
-	})
-}
-
-// exchange is a request with the responses of both servers.
-type exchange struct {
-	reference, realServerRun *sequenceRun
-	request                  Request
-	want, got                apiResponse
-}
-
-// runSequence sends each request to both servers and passes the responses to the callback after, which can end the sequence.
-// The callback before, if not nil, runs before each request.
-func (p *Pair) runSequence(ctx context.Context, slot int, s Story, before func(*sequenceRun, Request) error, after func(*exchange) (found []Told, ends bool, err error)) (found []Told, err error) {
+func (p *Pair) Compare(ctx context.Context, slot int, s Story) (found []Told, err error) {
 	reference, err := startSequenceRun(ctx, p.Reference, slot)
 	if err != nil {
 		return nil, err
@@ -445,10 +404,9 @@ func (p *Pair) runSequence(ctx context.Context, slot int, s Story, before func(*
 	}()
 	for i, r := range s.Steps {
 		p.Requests.Add(1)
-		if before != nil {
-			if err := before(reference, r); err != nil {
-				return found, fmt.Errorf("request %d to the reference: %w", i+1, err)
-			}
+		ends, err := reference.deletesServiceAddress(ctx, r)
+		if err != nil {
+			return found, fmt.Errorf("request %d to the reference: %w", i+1, err)
 		}
 		want, err := reference.send(ctx, r)
 		if err != nil {
@@ -458,12 +416,14 @@ func (p *Pair) runSequence(ctx context.Context, slot int, s Story, before func(*
 		if err != nil {
 			return found, fmt.Errorf("request %d: the real API server did not respond: %w", i+1, err)
 		}
-		differences, ends, err := after(&exchange{reference, other, r, want, got})
-		if err != nil {
-			return found, fmt.Errorf("request %d: %w", i+1, err)
-		}
-		for _, d := range differences {
-			d.Step = i
+		for _, d := range diffResponses(want, got) {
+			d.Step, d.Request = i, r
+			if t := toleranceOf(&d); t != nil {
+				d.Tolerated = t.Name
+				ends = ends || t.Ends
+			} else {
+				ends = true
+			}
 			found = append(found, d)
 		}
 		if ends {
@@ -540,12 +500,8 @@ func diffPaths(prefix string, a, b any) (out []string) {
 	return []string{prefix}
 }
 
-// Shrink returns the shortest sequence that it can find with a difference of the same class, and that difference.
-func (p *Pair) Shrink(ctx context.Context, slot int, s Story, d Told) (Story, Told, error) {
-	return p.shrink(ctx, slot, s, d, p.Compare)
-}
-
-func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare func(context.Context, int, Story) ([]Told, error)) (Story, Told, error) {
+// shrink returns a minimal sequence that shows a difference of the same class as d.
+func (p *Pair) shrink(ctx context.Context, s Story, d Told) (Story, Told) {
 	variants := func(steps []Request) [][]Request {
 		return slices.Concat(shrink.Shorter(steps), shrink.Simpler(steps, simplerRequests))
 	}
@@ -553,7 +509,7 @@ func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare fu
 		if ctx.Err() != nil {
 			return nil, false
 		}
-		found, err := compare(ctx, slot, Story{steps})
+		found, err := p.Compare(ctx, 0, Story{steps})
 		i := slices.IndexFunc(found, func(f Told) bool { return f.Class() == d.Class() && f.Tolerated == "" })
 		if err != nil || i < 0 { // a sequence that cannot be sent does not reproduce the difference
 			return nil, false
@@ -561,7 +517,7 @@ func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare fu
 		d = found[i]
 		return steps[:d.Step+1], true
 	})
-	return Story{steps}, d, nil
+	return Story{steps}, d
 }
 
 // simplerRequests returns every variant of a request whose JSON body lacks one field or list element.

@@ -48,9 +48,9 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		runs[i] = report.Run{Candidate: what, Expectations: expectations}
+		runs[i] = report.Run{Candidate: what, Expectations: expectations, Started: time.Now()}
 		turn := runner.Turn{Only: map[string]bool{}, Options: runner.Options{Selection: setup.selection(), Candidate: cluster, RunID: RunID, Seed: seed}}
-		turn.KnownBugs, turn.KnownDeviations = expectations.KnownBugs(&what, time.Now()), expectations.Known(&what, time.Now())
+		turn.KnownBugs = runs[i].KnownBugs()
 		turn.Sink = func(e check.Event) {
 			if e.Result != nil {
 				results[i] = append(results[i], *e.Result)

@@ -1,4 +1,4 @@
-// Package workload counts the API requests, server starts and pods that the checks cause in the reference implementation. On a real cluster
+// Package workload counts the API requests and pods that the checks cause in the reference implementation. On a real cluster
 // these operations determine the running time, so hack/budget enforces a limit on the counts.
 package workload
 
@@ -8,8 +8,6 @@ import "sync/atomic"
 var (
 	// Requests counts API requests.
 	Requests atomic.Int64
-	// Servers counts starts and restarts of API servers.
-	Servers atomic.Int64
 	// Pods counts started backends and clients.
 	Pods atomic.Int64
 )

@@ -9,13 +9,15 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
-	"math/big"
 	"net"
 	"net/netip"
 	"time"
+
+	"k8s.io/client-go/util/cert"
+	"k8s.io/client-go/util/keyutil"
 )
 
-// life is how long certificates are valid.
+// life is how long serving certificates are valid.
 const life = 365 * 24 * time.Hour
 
 // Authority signs serving certificates. Its methods are safe for concurrent use.
@@ -26,57 +28,33 @@ type Authority struct {
 	PEM []byte
 }
 
-// NewAuthority makes an authority with a new key, valid for a year. name is its common name.
+// NewAuthority makes an authority with a new key. name is its common name.
 func NewAuthority(name string) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	template, err := newTemplate(name)
+	ca, err := cert.NewSelfSignedCACert(cert.Config{CommonName: name, NotBefore: notBefore()}, key)
 	if err != nil {
 		return nil, err
 	}
-	template.IsCA = true
-	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return nil, fmt.Errorf("make a certificate authority: %w", err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, err
-	}
-	return &Authority{cert, key, pemBlock("CERTIFICATE", der)}, nil
+	bundle, err := cert.EncodeCertificates(ca)
+	return &Authority{ca, key, bundle}, err
 }
 
-func newTemplate(name string) (*x509.Certificate, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
-	if err != nil {
-		return nil, err
-	}
-	now := time.Now()
-	return &x509.Certificate{
-		SerialNumber:          serial,
-		Subject:               pkix.Name{CommonName: name},
-		NotBefore:             now.Add(-time.Hour), // clocks of virtual machines may be behind
-		NotAfter:              now.Add(life),
-		BasicConstraintsValid: true,
-	}, nil
-}
+// notBefore returns when new certificates become valid. Clocks of virtual machines may be behind.
+func notBefore() time.Time { return time.Now().Add(-time.Hour) }
 
 // Serving returns a certificate and its key, both PEM, for a server that is reached by these names and addresses.
-func (a *Authority) Serving(names []string, addresses ...netip.Addr) (cert, key []byte, err error) {
+func (a *Authority) Serving(names []string, addresses ...netip.Addr) (certificate, key []byte, err error) {
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, err
 	}
-	template, err := newTemplate("server")
-	if err != nil {
-		return nil, nil, err
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "server"}, DNSNames: names, NotBefore: notBefore(), NotAfter: time.Now().Add(life),
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
-	template.KeyUsage = x509.KeyUsageDigitalSignature
-	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	template.DNSNames = names
 	for _, ip := range addresses {
 		template.IPAddresses = append(template.IPAddresses, net.IP(ip.AsSlice()))
 	}
@@ -84,7 +62,7 @@ func (a *Authority) Serving(names []string, addresses ...netip.Addr) (cert, key 
 	if err != nil {
 		return nil, nil, fmt.Errorf("make a serving certificate: %w", err)
 	}
-	key, err = keyPEM(k)
+	key, err = keyutil.MarshalPrivateKeyToPEM(k)
 	return pemBlock("CERTIFICATE", der), key, err
 }
 
@@ -98,16 +76,8 @@ func NewSigningKey() (private, public []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	private, err = keyPEM(k)
+	private, err = keyutil.MarshalPrivateKeyToPEM(k)
 	return private, pemBlock("PUBLIC KEY", der), err
-}
-
-func keyPEM(k *ecdsa.PrivateKey) ([]byte, error) {
-	der, err := x509.MarshalECPrivateKey(k)
-	if err != nil {
-		return nil, err
-	}
-	return pemBlock("EC PRIVATE KEY", der), nil
 }
 
 func pemBlock(kind string, der []byte) []byte {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
 // Stalled returns the total time since boot during which some process waited for memory (Linux pressure stall information). A
@@ -27,7 +29,7 @@ const pressureFileEnvVar = "CONFORMANCE_MEMORY_PRESSURE"
 func MirrorPressure(ctx context.Context, mirrorPath string, readPressure func(context.Context) (string, error)) {
 	update := func() bool {
 		text, err := readPressure(ctx)
-		return err == nil && os.WriteFile(mirrorPath+".new", []byte(text), 0o600) == nil && os.Rename(mirrorPath+".new", mirrorPath) == nil
+		return err == nil && wholefile.Write(mirrorPath, []byte(text), 0o600) == nil
 	}
 	if !update() || os.Setenv(pressureFileEnvVar, mirrorPath) != nil {
 		return

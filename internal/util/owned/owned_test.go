@@ -99,8 +99,7 @@ func TestSingleFiles(t *testing.T) {
 
 func TestGeneratedFilesOfTheRepositoryAreRecognized(t *testing.T) {
 	for pattern, kind := range map[string]*Kind{
-		"docs/reference/specification.md": Generated, "docs/differential.md": Generated, "docs/contributing/public-bugs.md": Generated,
-		"docs/contributing/e2e-parity.md": Generated, "reports/README.md": Index, "reports/EARLIER.md": Index, "reports/*/*/*/report.md": Markdown, "reports/*/*/*/badge.svg": Badge, "reports/calico/*/*/bundle.tar.gz": Bundle,
+		"reports/README.md": Index, "reports/EARLIER.md": Index, "reports/*/*/*/report.md": Markdown, "reports/*/*/*/badge.svg": Badge, "reports/calico/*/*/bundle.tar.gz": Bundle,
 	} {
 		paths, _ := filepath.Glob("../../../" + pattern)
 		if len(paths) == 0 {

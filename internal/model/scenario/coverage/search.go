@@ -19,9 +19,6 @@ var provisionedDimensions = [][2]string{
 
 var sampledRowCounts = map[Kind]int{Pairs: 10000, Triples: 2500}
 
-// minGroups is the minimum number of groups of each kind. Each group is a check, and the check names of earlier releases must keep existing.
-var minGroups = map[Kind]int{Pairs: 5, Triples: 17}
-
 // Generate searches for a plan and returns the content of plan.txt. The result is the same every time.
 func Generate() string {
 	var b strings.Builder
@@ -42,7 +39,7 @@ func Generate() string {
 	}
 	for _, kind := range []Kind{Pairs, Triples} {
 		rows := combinationSearch(kind).run(sampledRowCounts[kind])
-		groups := max(minGroups[kind], (len(rows)+GroupSize-1)/GroupSize)
+		groups := (len(rows) + GroupSize - 1) / GroupSize
 		for g := range groups { // early rows have the most probes, so distribute them round-robin
 			var groupRows []Row
 			for i := g; i < len(rows); i += groups {

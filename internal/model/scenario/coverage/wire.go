@@ -16,7 +16,7 @@ type WireCheck struct {
 	Needs []spec.Capability
 }
 
-// WireChecks lists the packet-level checks. Tests that need the same environment share a check, unless a past release published them as separate checks.
+// WireChecks lists the packet-level checks. Each check has its own main requirement or environment.
 var WireChecks = []WireCheck{
 	{"generated: carries each packet size, a half-close and a reconnect from the same port on every path",
 		[]candidate.Wire{candidate.EachSize, candidate.HalfClose, candidate.PortReuse}, nil},

@@ -2,13 +2,17 @@ package image
 
 import (
 	"archive/tar"
-	"bytes"
+	"errors"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
@@ -30,10 +34,6 @@ func WriteArchive(w io.Writer, reference string, images []v1.Image) error {
 
 // writeLayout writes an OCI image layout whose index.json points to one nested index with an image per platform.
 func writeLayout(w io.Writer, tag name.Tag, images []v1.Image) error {
-	archive := &layoutWriter{tar.NewWriter(w)}
-	if err := archive.writeFile("oci-layout", []byte(`{"imageLayoutVersion":"1.0.0"}`)); err != nil {
-		return err
-	}
 	platforms, err := buildPlatformIndex(images)
 	if err != nil {
 		return err
@@ -45,106 +45,34 @@ func writeLayout(w io.Writer, tag name.Tag, images []v1.Image) error {
 			"org.opencontainers.image.ref.name": tag.TagStr(),
 		}},
 	})
-	manifest, err := outer.RawManifest()
+	dir, err := os.MkdirTemp("", "conformance-image-")
 	if err != nil {
 		return err
 	}
-	if err := archive.writeFile("index.json", manifest); err != nil {
+	defer os.RemoveAll(dir)
+	if _, err := layout.Write(dir, outer); err != nil {
 		return err
 	}
-	if err := archive.writeManifest(platforms); err != nil {
-		return err
-	}
-	for _, img := range images {
-		if err := archive.writeImage(img); err != nil {
+	archive := tar.NewWriter(w)
+	return errors.Join(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
 			return err
 		}
-	}
-	return archive.tar.Close()
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		// tar.Writer.AddFS would record times and owners, but the same images must give the same bytes.
+		header := &tar.Header{Name: filepath.ToSlash(path[len(dir)+1:]), Mode: 0o644, Size: int64(len(content)), ModTime: epoch, Format: tar.FormatUSTAR}
+		if err := archive.WriteHeader(header); err != nil {
+			return err
+		}
+		_, err = archive.Write(content)
+		return err
+	}), archive.Close())
 }
 
 // fullImageName returns the tag's full name as container engines spell it, with docker.io instead of Docker Hub's registry address.
 func fullImageName(tag name.Tag) string {
 	return strings.Replace(tag.Name(), name.DefaultRegistry+"/", "docker.io/", 1)
-}
-
-type layoutWriter struct{ tar *tar.Writer }
-
-func (l *layoutWriter) writeFile(path string, content []byte) error {
-	if err := l.writeHeader(path, int64(len(content))); err != nil {
-		return err
-	}
-	_, err := l.tar.Write(content)
-	return err
-}
-
-func (l *layoutWriter) writeHeader(path string, size int64) error {
-	return l.tar.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path, Mode: 0o644, Size: size, ModTime: epoch, Format: tar.FormatUSTAR})
-}
-
-func (l *layoutWriter) writeBlob(digest v1.Hash, size int64, content io.Reader) error {
-	if err := l.writeHeader("blobs/"+digest.Algorithm+"/"+digest.Hex, size); err != nil {
-		return err
-	}
-	_, err := io.Copy(l.tar, content)
-	return err
-}
-
-func (l *layoutWriter) writeManifest(of interface {
-	Digest() (v1.Hash, error)
-	RawManifest() ([]byte, error)
-}) error {
-	digest, err := of.Digest()
-	if err != nil {
-		return err
-	}
-	raw, err := of.RawManifest()
-	if err != nil {
-		return err
-	}
-	return l.writeBlob(digest, int64(len(raw)), bytes.NewReader(raw))
-}
-
-func (l *layoutWriter) writeImage(img v1.Image) error {
-	if err := l.writeManifest(img); err != nil {
-		return err
-	}
-	digest, err := img.ConfigName()
-	if err != nil {
-		return err
-	}
-	raw, err := img.RawConfigFile()
-	if err != nil {
-		return err
-	}
-	if err := l.writeBlob(digest, int64(len(raw)), bytes.NewReader(raw)); err != nil {
-		return err
-	}
-	layers, err := img.Layers()
-	if err != nil {
-		return err
-	}
-	for _, layer := range layers {
-		if err := l.writeLayer(layer); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (l *layoutWriter) writeLayer(layer v1.Layer) error {
-	digest, err := layer.Digest()
-	if err != nil {
-		return err
-	}
-	size, err := layer.Size()
-	if err != nil {
-		return err
-	}
-	content, err := layer.Compressed()
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	return l.writeBlob(digest, size, content)
 }

@@ -1,0 +1,29 @@
+package runner
+
+import (
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// ChecksByRequirement returns the declared checks of each requirement.
+func ChecksByRequirement() map[spec.ID][]check.Declaration {
+	byID := map[spec.ID][]check.Declaration{}
+	for _, d := range check.All() {
+		for _, id := range d.Requirements {
+			byID[id] = append(byID[id], d)
+		}
+	}
+	return byID
+}
+
+// Specification returns the catalogue as Markdown, with the checks of each requirement.
+func Specification() string {
+	checks := ChecksByRequirement()
+	return spec.Default().Markdown(func(id spec.ID) []string {
+		var names []string
+		for _, d := range checks[id] {
+			names = append(names, spec.TitledCheck(d.Name))
+		}
+		return names
+	})
+}
