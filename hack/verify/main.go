@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/check"
+	_ "github.com/service-conformance/conformance/framework/reference" // declares the faults
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"encoding/xml"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -63,4 +64,22 @@ func TestReportsHaveTheRerunCommandOfTheTerminal(t *testing.T) {
 			t.Errorf("%s lacks %q", name, command)
 		}
 	}
+}
+
+func junitClassesByName(t *testing.T, data []byte) map[string]string {
+	t.Helper()
+	var file struct {
+		Cases []struct {
+			Name  string `xml:"name,attr"`
+			Class string `xml:"classname,attr"`
+		} `xml:"testsuite>testcase"`
+	}
+	if err := xml.Unmarshal(data, &file); err != nil {
+		t.Fatal(err)
+	}
+	classes := map[string]string{}
+	for _, c := range file.Cases {
+		classes[c.Name] = c.Class
+	}
+	return classes
 }

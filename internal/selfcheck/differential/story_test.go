@@ -58,7 +58,7 @@ func TestTheReferenceTellsTheSameStories(t *testing.T) {
 }
 
 func TestAnotherStoryIsFoundAndShrunk(t *testing.T) {
-	found := compareSequences(t, 60, "conditions-dropped", "cluster-ip-mutable")
+	found := compareSequences(t, 160, "conditions-dropped", "cluster-ip-mutable")
 	if len(found) == 0 {
 		t.Fatal("nothing differs with faults")
 	}
