@@ -40,7 +40,7 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 		"that feature claimed by name":               {ignores + "ExternalIPs --profile ExternalIPs --focus proxy-external-ip-reachable-1", 1, "FAILED proxy-external-ip-reachable"},
 		"that feature served wrongly":                {"--fault external-local-ignored" + external, 1, "traffic policies failed"},
 		"that feature excluded":                      {"--feature=-ExternalIPs" + external, 0, "not tested: ExternalIPs)"},
-		"a slow MUST, but no SHOULD that runs alone": {slow, 0, "needs --slow: proxy-change-latency requirements 1 passed"},
+		"a slow MUST, but no SHOULD that runs alone": {slow, 2, "needs --slow: proxy-change-latency requirements 1 passed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -31,4 +31,6 @@ func TestACertificateIsAddedUnderAnyName(t *testing.T) {
 	expectOutput(t, dir, s.arguments(certify+" --resume"), 0)
 	expectOutput(t, dir, add, report.ExitUsage, "has another bundle")
 	expectOutput(t, dir, strings.Fields("report add reports/stray.tar.gz"), report.ExitUsage, "was not added")
+	earlier, _ := filepath.Abs("testdata/released/6dd9ceb3/bundle.tar.gz")
+	expectOutput(t, dir, []string{"report", "add", earlier}, report.ExitUsage, "was not added")
 }

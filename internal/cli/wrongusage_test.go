@@ -103,10 +103,11 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 
 // untriggerableMessages lists the usage messages that no command in the golden file can trigger, each with the reason.
 var untriggerableMessages = map[string]string{
-	"%s is a signed bundle and cannot be changed: specify another directory with --to":                       "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
-	"cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
-	"cannot create nodes on this machine: %w":                                                                "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
-	"%s has another bundle; remove that directory, or name this configuration with --mode":                   "it needs two bundles, see reportadd_test.go",
+	"%s is a signed bundle and cannot be changed: specify another directory with --to":                                 "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
+	"cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema":           "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
+	"cannot create nodes on this machine: %w":                                                                          "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
+	"%s has another bundle; remove that directory, or name this configuration with --mode":                             "it needs two bundles, see reportadd_test.go",
+	"%s was not added: an earlier release wrote it, so its verdicts cannot be recomputed; certify again with this one": "it needs a bundle, see reportadd_test.go",
 	"--output: %w": "it needs a program for an image, see TestImageWithWrongUsage",
 	"--report-dir cannot be used with --sonobuoy, which writes to Sonobuoy's results directory": "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
 	"--sonobuoy tests the cluster that it runs in; omit --cluster-command":                      "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
