@@ -109,12 +109,7 @@ func createKindCluster(ctx context.Context, k *Kind, config []byte, nodes int, d
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
 	var prepareErr error // the callback below runs during kind's cluster creation and cannot abort it, so install returns this error later
-	k.stageLog.onStageStart(stageWritingConfiguration, func() {
-		prepareErr = k.installBinaries(ctx, o.Binaries)
-		if prepareErr == nil && !o.APIOnly {
-			prepareErr = k.runOnAllNodes(ctx, lowerMTUScript())
-		}
-	})
+	k.stageLog.onStageStart(stageWritingConfiguration, func() { prepareErr = k.prepareNodes(ctx, o) })
 	install := func(ctx context.Context, kubeconfig string) error {
 		if prepareErr != nil || o.SetUp == "" {
 			return prepareErr

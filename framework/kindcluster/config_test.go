@@ -54,6 +54,13 @@ func TestConfigOfNodes(t *testing.T) {
 	}
 }
 
+func TestTheKubeletMayStartOnCgroupV1(t *testing.T) {
+	c := generatedConfig(t, Options{Name: "n", ServiceCIDRs: mustParseCIDRs("10.96.0.0/24"), SetUp: "install"})
+	if got := clusterPatches(&c).Value("KubeletConfiguration", "failCgroupV1"); got != false {
+		t.Errorf("failCgroupV1 is %v", got)
+	}
+}
+
 // generatedConfig returns the kind configuration that o generates. It fails the test if the configuration has a field that kind does not know.
 func generatedConfig(t *testing.T, o Options) v1alpha4.Cluster {
 	t.Helper()

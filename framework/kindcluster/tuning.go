@@ -25,6 +25,12 @@ localStorageCapacityIsolation: false
 `
 )
 
+// allowCgroupV1Patch lets the kubelet start on cgroup v1, which it refuses by default since 1.35. Before 1.31, kubeadm drops the unknown field.
+const allowCgroupV1Patch = `apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+failCgroupV1: false
+`
+
 // rareHousekeepingPatch makes the kubelet's cAdvisor read container statistics once an hour instead of every ten seconds.
 const rareHousekeepingPatch = `kind: InitConfiguration
 nodeRegistration:
@@ -59,12 +65,7 @@ controllerManager:
 `
 
 // lowerCPUWeight halves the CPU weight of the nodes, so that timing-sensitive checks on other clusters get the CPU first.
-func (k *Kind) lowerCPUWeight(ctx context.Context) {
-	all, _ := k.nodes()
-	for _, n := range all {
-		_, _ = k.engine.Run(ctx, "update", "--cpu-shares", "512", n.String()) // ignore errors: rootless Docker or Podman may be unable to set CPU weights
-	}
-}
+func (k *Kind) lowerCPUWeight(ctx context.Context) { k.updateNodes(ctx, "--cpu-shares", "512") }
 
 // enablePatchDirectoryPatch makes kubeadm apply the patch files that dropCPURequests writes to /kind. kubeadm ignores the other files in /kind.
 const enablePatchDirectoryPatch = `kind: InitConfiguration
@@ -118,7 +119,7 @@ func (o *Options) bootFiles() map[string]string {
 
 // kubeadmPatches returns the tuning patches for c. They go before the user's patches in c, so that the user's patches take precedence.
 func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
-	patches := []string{fewerKubeletStatsPatch}
+	patches := []string{allowCgroupV1Patch, fewerKubeletStatsPatch}
 	if o.isUncustomized() {
 		patches = append(patches, fmt.Sprintf(lowCPUControlPlanePatch, supportProcessGOMAXPROCS()), rareHousekeepingPatch)
 	}

@@ -129,12 +129,21 @@ func TestUnreachableNodes(t *testing.T) {
 	}
 }
 
-// The purged packages are the network tools that kind's images/base/Dockerfile does not install.
-func TestOfficialImagePrograms(t *testing.T) {
-	const image = "conformance-test-node:official-programs"
-	runShell(t, `printf 'FROM %s\nRUN dpkg --purge ipset ipvsadm socat tcpdump iputils-ping\n' "$1" | docker build --network none -t $2 -`, nodeImage, image)
+// deriveImage builds a node image from nodeImage and further lines of a Dockerfile, which can copy files from testdata.
+func deriveImage(t *testing.T, lines string) string {
+	const image = "conformance-test-node:derived"
+	runShell(t, `printf 'FROM %s\n%s\n' "$1" "$2" | docker build --network none -t $3 -f - internal/testutil/environments/testdata`, nodeImage, lines, image)
 	t.Cleanup(func() { runShell(t, `docker rmi $1`, image) })
-	environment{image: image}.runChecks(t)
+	return image
+}
+
+// The purged packages are the network tools that kind's images/base/Dockerfile does not install. Nor does that image let the kubelet start on cgroup v1.
+func TestOfficialImagePrograms(t *testing.T) {
+	environment{image: deriveImage(t, `RUN dpkg --purge ipset ipvsadm socat tcpdump iputils-ping && sed -i 's/--fail-cgroupv1=false//' /etc/default/kubelet`)}.runChecks(t)
+}
+
+func TestDockerWithNFTables(t *testing.T) {
+	environment{image: deriveImage(t, "COPY docker-nftables.sh /\n"+`ENTRYPOINT ["/docker-nftables.sh", "/sbin/init"]`)}.runChecks(t)
 }
 
 func TestInstallMethods(t *testing.T) {
