@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -175,5 +176,58 @@ func TestDisconnectFailsIfTheConnectionSurvives(t *testing.T) {
 		if err := s.Interfere(t.Context(), "node", candidate.Disconnect); (err != nil) != survives {
 			t.Errorf("the connection survives: %t; got %v", survives, err)
 		}
+	}
+}
+
+func TestPodmanNodesGetAHigherTaskLimit(t *testing.T) {
+	for engine, want := range map[string]string{"podman": "update --pids-limit 65536 node\n", "docker": ""} {
+		calls := filepath.Join(t.TempDir(), "calls")
+		installFakeCommands(t, map[string]string{engine: `case $1 in ps) echo node;; inspect) echo worker;; update) echo "$*" >>` + calls + `;; esac`})
+		t.Setenv("KIND_EXPERIMENTAL_PROVIDER", engine)
+		err := NewKind("x", "").prepareNodes(t.Context(), &Options{})
+		if got, _ := os.ReadFile(calls); err != nil || string(got) != want {
+			t.Errorf("%s: got %q, %v", engine, got, err)
+		}
+	}
+}
+
+// In a template, Docker 29 prints "invalid IP" for a missing address. In JSON, it prints an empty string.
+func TestAMissingAddressOnDocker29(t *testing.T) {
+	installFakeCommands(t, map[string]string{"docker": `case "$*" in
+ps*) echo node ;;
+*json*) echo '{"Ports": {"9599/tcp": [{"HostIp": "127.0.0.1", "HostPort": "32768"}]}, "Networks": {"kind": {"IPAddress": "172.18.0.5", "GlobalIPv6Address": ""}}}' ;;
+*HostPort*) echo '32768 172.18.0.5 invalid IP' ;;
+*IPAddress*) echo '172.18.0.5,invalid IP' ;;
+*) echo worker ;;
+esac`})
+	t.Setenv("KIND_EXPERIMENTAL_PROVIDER", "docker")
+	want := []netip.Addr{netip.MustParseAddr("172.18.0.5")}
+	if got, agent, err := (&Outside{engine: "docker"}).containerEndpoints(t.Context()); err != nil || !slices.Equal(got, want) || agent != "127.0.0.1:32768" {
+		t.Errorf("external client: got %v, %s, %v", got, agent, err)
+	}
+	all, err := NewKind("x", "").nodes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := nodeAddresses(all[0]); err != nil || !slices.Equal(got, want) {
+		t.Errorf("node: got %v, %v", got, err)
+	}
+}
+
+// An external etcd has its certificates elsewhere than the one that kubeadm runs, or has none.
+func TestKeysAreRemovedWithTheCredentialsOfTheAPIServer(t *testing.T) {
+	for options, flags := range map[string][]string{
+		"--cacert /ca --cert /crt --key /key": {"--etcd-cafile=/ca", "--etcd-certfile=/crt", "--etcd-keyfile=/key"},
+		"":                                    nil,
+	} {
+		s := &Servers{runPrefix: "run-"}
+		s.shells.node = newFakeShellPool(t, map[string]string{"curl": `case "$*" in *"30 ` + options + `"*"-d "*" https://etcd:2379/v3/kv/deleterange") ;; *) exit 1 ;; esac`}).node
+		if err := s.readFlags(append(flags, "--etcd-servers=https://etcd:2379")); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.removeEtcdKeys(t.Context()); err != nil {
+			t.Errorf("%v: %v", flags, err)
+		}
+		s.shells.close()
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -32,6 +33,23 @@ func runOnNodes(ctx context.Context, all []nodes.Node, script func(i int) string
 	}
 	wait.Wait()
 	return output, errors.Join(errs...)
+}
+
+// nodeAddresses returns a node's addresses, IPv4 first. It skips what is not an address: for a missing one, Docker 29 prints "invalid IP".
+func nodeAddresses(n nodes.Node) (all []netip.Addr, err error) {
+	four, six, err := n.IP()
+	if err != nil {
+		return nil, fmt.Errorf("addresses of node %s: %w", n, withCommandOutput(err, nil))
+	}
+	for _, text := range []string{four, six} {
+		if a, err := netip.ParseAddr(text); err == nil {
+			all = append(all, a)
+		}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("node %s has no address: start its container", n)
+	}
+	return all, nil
 }
 
 // withoutCommandLine strips the command line from an error of kind's exec package. That line has the whole script, which may contain credentials.

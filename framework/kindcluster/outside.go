@@ -94,17 +94,9 @@ func (o *Outside) lookUpGatewayAddresses(all []nodes.Node) error {
 	var lookups errgroup.Group
 	for i, n := range all {
 		lookups.Go(func() error {
-			v4, v6, err := n.IP()
-			if err != nil {
-				return fmt.Errorf("addresses of node %s: %w", n, withCommandOutput(err, nil))
-			}
-			o.nodes[i], o.Gateways[i] = gatewayNode{Node: n, clientCIDRs: clientRanges(i)}, n.String()
-			for _, text := range []string{v4, v6} {
-				if a, err := netip.ParseAddr(text); err == nil {
-					o.nodes[i].addresses = append(o.nodes[i].addresses, a)
-				}
-			}
-			return nil
+			addresses, err := nodeAddresses(n)
+			o.nodes[i], o.Gateways[i] = gatewayNode{Node: n, addresses: addresses, clientCIDRs: clientRanges(i)}, n.String()
+			return err
 		})
 	}
 	return lookups.Wait()
@@ -201,20 +193,25 @@ func (o *Outside) copyAgent(ctx context.Context, program string) error {
 
 // containerEndpoints returns the container's addresses on the nodes' network, and the "host:port" at which its agent is published.
 func (o *Outside) containerEndpoints(ctx context.Context) (containerIPs []netip.Addr, agent string, err error) {
-	text, err := o.engine.Run(ctx, "inspect", "--format",
-		fmt.Sprintf(`{{(index (index .NetworkSettings.Ports "%d/tcp") 0).HostPort}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}}{{end}}`, externalAgentPort), o.name)
+	text, err := o.engine.Run(ctx, "inspect", "--format", "{{json .NetworkSettings}}", o.name)
 	if err != nil {
 		return nil, "", err
 	}
-	port, addresses, _ := strings.Cut(text, " ")
-	for field := range strings.FieldsSeq(addresses) {
-		a, err := netip.ParseAddr(field)
-		if err != nil {
-			return nil, "", fmt.Errorf("parse the IP address of the container: %w", err)
-		}
-		containerIPs = append(containerIPs, a)
+	var settings struct {
+		Ports    map[string][]struct{ HostPort string }
+		Networks map[string]struct{ IPAddress, GlobalIPv6Address netip.Addr }
 	}
-	return containerIPs, net.JoinHostPort("127.0.0.1", port), nil
+	if err := json.Unmarshal([]byte(text), &settings); err != nil {
+		return nil, "", fmt.Errorf("parse the network settings of the container: %w", err)
+	}
+	published := settings.Ports[fmt.Sprintf("%d/tcp", externalAgentPort)]
+	if len(published) == 0 {
+		return nil, "", errors.New("the container has exited, or its port is not published")
+	}
+	for _, n := range settings.Networks {
+		containerIPs = append(containerIPs, n.IPAddress, n.GlobalIPv6Address)
+	}
+	return slices.DeleteFunc(containerIPs, func(a netip.Addr) bool { return !a.IsValid() }), net.JoinHostPort("127.0.0.1", published[0].HostPort), nil
 }
 
 // disableChecksumOffloadScript makes the client's packets arrive with their checksums, as they do from another machine. A veth pair leaves

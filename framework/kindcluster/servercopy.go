@@ -74,7 +74,7 @@ func argsBeforeFlags(args []string) []string {
 
 func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
 
-// readFlags stores in s.inheritedFlags the flags for the extra servers, as --name=value. It also sets s.etcdURL and s.hasServiceCIDRAPI.
+// readFlags stores in s.inheritedFlags the flags for the extra servers, as --name=value. It also sets s.etcdURL, s.etcdTLSOptions and s.hasServiceCIDRAPI.
 func (s *Servers) readFlags(args []string) error {
 	for i := 0; i < len(args); i++ {
 		flag := args[i]
@@ -85,6 +85,12 @@ func (s *Servers) readFlags(args []string) error {
 		switch name, value, _ := strings.Cut(flag, "="); name {
 		case "--etcd-servers": // remember etcd's URL, which depends on the cluster's primary IP family
 			s.etcdURL, _, _ = strings.Cut(value, ",")
+		case "--etcd-cafile":
+			s.etcdTLSOptions = append(s.etcdTLSOptions, "--cacert", value)
+		case "--etcd-certfile":
+			s.etcdTLSOptions = append(s.etcdTLSOptions, "--cert", value)
+		case "--etcd-keyfile":
+			s.etcdTLSOptions = append(s.etcdTLSOptions, "--key", value)
 		case "--advertise-address", "--secure-port", "--service-cluster-ip-range", "--service-node-port-range", "--etcd-prefix":
 			continue
 		case "--audit-log-path": // the cluster's API server writes that file, and the copy's mounts are read-only

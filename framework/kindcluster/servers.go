@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
@@ -28,6 +30,7 @@ type Servers struct {
 	engine            containerengine.Engine
 	usesTunnels       bool // whether connections use tunnels, because this machine cannot reach the node's IP
 	etcdURL           string
+	etcdTLSOptions    []string   // the API server's credentials for etcd, as options of curl
 	shells            shellPool  // runs scripts on the control-plane node
 	address           netip.Addr // the IP of the control-plane node
 	version           spec.Version
@@ -75,15 +78,11 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 	}
 	s := &Servers{engine: k.engine, kubeconfigDir: dir, runPrefix: serverContainerPrefix + run + "-"}
 	s.shells.node = planes[0]
-	four, six, err := s.shells.node.IP()
+	addresses, err := nodeAddresses(s.shells.node)
 	if err != nil {
-		return nil, fmt.Errorf("address of node %s: %w", s.shells.node, withCommandOutput(err, nil))
+		return nil, err
 	}
-	for _, text := range []string{four, six} {
-		if a, err := netip.ParseAddr(text); err == nil && !s.address.IsValid() {
-			s.address = a
-		}
-	}
+	s.address = addresses[0]
 	// Prefer super-admin.conf. Since Kubernetes 1.29, admin.conf depends on a ClusterRoleBinding, which an extra API server does not have.
 	credentials, err := s.runScript(ctx, "cat /etc/kubernetes/super-admin.conf 2>/dev/null || cat /etc/kubernetes/admin.conf")
 	if err != nil {
@@ -201,8 +200,9 @@ func (s *Servers) removeEtcdKeys(ctx context.Context) error {
 	first := "/" + s.runPrefix
 	last := first[:len(first)-1] + string(first[len(first)-1]+1) // the first key that sorts after all keys with the prefix
 	encode := base64.StdEncoding.EncodeToString
-	_, err := s.runScript(ctx, fmt.Sprintf(`cd /etc/kubernetes/pki/etcd
-curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' '%s/v3/kv/deleterange' >/dev/null`, encode([]byte(first)), encode([]byte(last)), s.etcdURL))
+	body := fmt.Sprintf(`{"key": %q, "range_end": %q}`, encode([]byte(first)), encode([]byte(last)))
+	_, err := s.runScript(ctx, "curl -fsS --globoff --noproxy '*' --max-time 30 "+
+		shellescape.QuoteCommand(slices.Concat(s.etcdTLSOptions, []string{"-d", body, s.etcdURL + "/v3/kv/deleterange"})))
 	if err != nil {
 		return fmt.Errorf("remove the keys %s from etcd: %w", first, err)
 	}

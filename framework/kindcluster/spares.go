@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -136,11 +137,11 @@ func parseValidCIDRs(words []string) (ps []netip.Prefix) {
 func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]netip.Prefix) error {
 	routes := make([]string, len(spare))
 	for i, n := range spare {
-		four, six, err := n.IP()
+		addresses, err := nodeAddresses(n)
 		if err != nil {
-			return fmt.Errorf("address of node %s: %w", n, withCommandOutput(err, nil))
+			return err
 		}
-		routes[i] = fallbackRoutesScript(pods[i], four, six)
+		routes[i] = fallbackRoutesScript(pods[i], addresses)
 	}
 	_, err := runOnNodes(ctx, all, func(k int) string {
 		var script strings.Builder
@@ -158,15 +159,13 @@ func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]ne
 }
 
 // fallbackRoutesScript returns commands that route networks through a node's address of the same IP family. The high metric makes them a fallback.
-func fallbackRoutesScript(networks []netip.Prefix, four, six string) string {
+func fallbackRoutesScript(networks []netip.Prefix, addresses []netip.Addr) string {
 	var script strings.Builder
 	for _, p := range networks {
-		via := four
-		if p.Addr().Is6() {
-			via = six
-		}
-		if via != "" {
-			fmt.Fprintf(&script, "ip %s route replace %s via %s metric 40000\n", ipFamilyFlag(p.Addr()), p, via)
+		for _, via := range addresses {
+			if via.Is4() == p.Addr().Is4() {
+				fmt.Fprintf(&script, "ip %s route replace %s via %s metric 40000\n", ipFamilyFlag(via), p, via)
+			}
 		}
 	}
 	return script.String()
@@ -195,18 +194,14 @@ func (s *Spares) loadProxyConfig(plane nodes.Node, onPlane func(string) (string,
 	if err != nil {
 		return fmt.Errorf("read the cluster's CA certificate: %w", err)
 	}
-	four, six, err := plane.IP()
+	addresses, err := nodeAddresses(plane)
 	if err != nil {
-		return fmt.Errorf("address of node %s: %w", plane, withCommandOutput(err, nil))
-	}
-	address := four
-	if address == "" {
-		address = "[" + six + "]"
+		return err
 	}
 	s.kubeconfig, err = yaml.Marshal(map[string]any{
 		"apiVersion": "v1", "kind": "Config", "current-context": "proxy",
 		"clusters": []any{map[string]any{"name": "cluster", "cluster": map[string]any{
-			"server": fmt.Sprintf("https://%s:%s", address, spareAPIServerPort), "tls-server-name": "kubernetes", "certificate-authority-data": authority,
+			"server": "https://" + net.JoinHostPort(addresses[0].String(), spareAPIServerPort), "tls-server-name": "kubernetes", "certificate-authority-data": authority,
 		}}},
 		"users":    []any{map[string]any{"name": "kube-proxy", "user": map[string]any{"token": strings.TrimSpace(token)}}},
 		"contexts": []any{map[string]any{"name": "proxy", "context": map[string]any{"cluster": "cluster", "user": "kube-proxy"}}},

@@ -24,11 +24,12 @@ func TestASpareNodeHasASecondAddressInEachNetworkWithRoom(t *testing.T) {
 func TestPodsOfASpareNodeHaveARouteByItInEachFamilyThatItHas(t *testing.T) {
 	pods := []netip.Prefix{netip.MustParsePrefix("10.244.5.0/24"), netip.MustParsePrefix("fd00:10:244:5::/64")}
 	const four = "ip -4 route replace 10.244.5.0/24 via 172.18.0.7 metric 40000\n"
-	if got := fallbackRoutesScript(pods, "172.18.0.7", ""); got != four {
+	node := []netip.Addr{netip.MustParseAddr("172.18.0.7"), netip.MustParseAddr("fc00::7")}
+	if got := fallbackRoutesScript(pods, node[:1]); got != four {
 		t.Errorf("one family: got %q, want %q", got, four)
 	}
 	both := four + "ip -6 route replace fd00:10:244:5::/64 via fc00::7 metric 40000\n"
-	if got := fallbackRoutesScript(pods, "172.18.0.7", "fc00::7"); got != both {
+	if got := fallbackRoutesScript(pods, node); got != both {
 		t.Errorf("two families: got %q, want %q", got, both)
 	}
 }
