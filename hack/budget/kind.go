@@ -36,9 +36,6 @@ type kindModel struct {
 	extraServerRanges map[apiservers.Ranges]bool
 	serverRestarts    int64 // number of API servers that were restarted, or added to share another server's storage
 	requestCount      int64
-
-	liveBackends, peakBackends int // the running check's current and highest number of backend pods
-	peakBackendsByCheck        map[string]int
 }
 
 // backendPool identifies a set of interchangeable backend pods: those of one worker on one node.
@@ -58,7 +55,7 @@ const (
 const spareNodeCount = 2
 
 func newKindModel(c candidate.Candidate) *kindModel {
-	m := &kindModel{Candidate: c, checkIsSerial: map[string]bool{}, peakBackendsByCheck: map[string]int{}, podsByCause: map[string]int64{}, idleBackendCounts: map[backendPool]int{}, clientsByNode: map[string]int{}, extraServerRanges: map[apiservers.Ranges]bool{}}
+	m := &kindModel{Candidate: c, checkIsSerial: map[string]bool{}, podsByCause: map[string]int64{}, idleBackendCounts: map[backendPool]int{}, clientsByNode: map[string]int{}, extraServerRanges: map[apiservers.Ranges]bool{}}
 	for _, d := range check.All() {
 		m.checkIsSerial[d.Name] = d.SerialOn("", "")
 	}
@@ -75,7 +72,6 @@ func (m *kindModel) beginCheck(name string) {
 
 // endCheck records what the finished check used. usedByCheck maps each quantity's name to the amount used on the reference implementation.
 func (m *kindModel) endCheck(r *check.Result, usedByCheck map[string]int64) {
-	m.peakBackendsByCheck[r.Check], m.liveBackends, m.peakBackends = m.peakBackends, 0, 0
 	m.serverRestarts += max(0, usedByCheck["servers"]-1) // the first API server is the one that the check started with, not a restart
 	if budgetGroupOf(r) != racingGroup {
 		m.requestCount += usedByCheck["requests"]
@@ -134,8 +130,6 @@ func (l *countingDataPlane) StartPod(ctx context.Context, p candidate.Pod) (cand
 	m := l.model
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.liveBackends++
-	m.peakBackends = max(m.peakBackends, m.liveBackends)
 	shared := slices.ContainsFunc(l.Nodes(), func(n candidate.Node) bool { return n.Name == p.Node })
 	switch {
 	case p.Outside: // an external backend is not a pod
@@ -206,9 +200,6 @@ func (l *countingDataPlane) Kill(ctx context.Context, name candidate.PodName) er
 
 func (l *countingDataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 	l.dropFromPool(name)
-	l.model.mu.Lock()
-	l.model.liveBackends--
-	l.model.mu.Unlock()
 	return l.kindDataPlane.Remove(ctx, name)
 }
 

@@ -111,5 +111,5 @@ func measureUsage(out io.Writer) (usageCounts, error) {
 		{Options: runner.Options{Candidate: matrix, Sink: counting(matrix.endCheck, check.Conformant, check.NotApplicable, check.NotJudged)}},
 	})
 	used[kindGroup] = matrix.printTotals(out)
-	return used, errors.Join(append(failed, checkQuickPods(matrix.peakBackendsByCheck), whole.Close(ctx), matrix.Close(ctx))...)
+	return used, errors.Join(append(failed, whole.Close(ctx), matrix.Close(ctx))...)
 }

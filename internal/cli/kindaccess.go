@@ -41,7 +41,7 @@ func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan,
 			fmt.Fprintf(p.Out, "warning: the report will lack the digests of the cluster's binaries: %v\n", notHashed)
 		}
 	}()
-	capacity := preflight.KindCapacity(ctx)
+	capacity := preflight.KindCapacity(ctx, p.Out, nil)
 	t.cpuCoreShare = cmp.Or(t.cpuCoreShare, capacity.Cores())
 	servers, err := kindcluster.OpenServers(ctx, t.kindName, runner.NewRunID(), filepath.Dir(t.kubeconfig))
 	if opened("per-check API servers", err, spec.ChosenServiceCIDR, spec.SmallServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.ServiceCIDRController) {

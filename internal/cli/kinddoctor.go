@@ -16,8 +16,7 @@ import (
 )
 
 func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
-	t.capacity = preflight.KindCapacity(ctx)
-	clusters, err := t.planClusters(f, p)
+	clusters, err := t.planForThisMachine(ctx, f, p)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +47,7 @@ func (t *kindTier) preflightFindings(ctx context.Context, p *pipeline.Plan, clus
 		findings = append(findings, preflight.Finding{Name: "nodes", Severity: preflight.Warning,
 			Detail: fmt.Sprintf("only %d can carry test traffic, so checks and paths that need more are left out", most), Fix: "use two workers without a NoExecute taint to test them"})
 	}
-	return append(findings, preflight.Kind(ctx, clusters, countTrafficChecks(p), t.trafficWorkers)...)
+	return append(findings, preflight.Kind(ctx, t.machine, t.plannedClusters, countTrafficChecks(p), p.Quick != nil)...)
 }
 
 func countTrafficChecks(p *pipeline.Plan) (n int) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -9,8 +10,15 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
+
+// planForThisMachine is planClusters within the resources of the container engine.
+func (t *kindTier) planForThisMachine(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]kindcluster.Options, error) {
+	t.measureCapacity = func(all []kindcluster.Options) preflight.Capacity { return preflight.KindCapacity(ctx, p.Out, all) }
+	return t.planClusters(f, p)
+}
 
 // planClusters assigns the selected checks to clusters, and returns the clusters that the run will create, in order.
 func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindcluster.Options, err error) {
@@ -38,15 +46,13 @@ func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindc
 	if len(unused) > 0 {
 		fmt.Fprintf(p.Out, "no selected check needs a cluster with Service CIDR %s\n", strings.Join(unused, " or "))
 	}
-	t.chooseConcurrency(f, p.Out)
-	nodes := 0
-	for _, u := range t.plannedClusters {
-		clusters, nodes = append(clusters, u.Options()), max(nodes, u.Nodes())
+	var capacity preflight.Capacity
+	if t.measureCapacity != nil {
+		capacity = t.measureCapacity(all)
 	}
-	// If the inotify limit is low, run fewer traffic checks at once. That is enough only for --quick: the other
-	// checks need more pods, or restart kube-proxy, which exits if it cannot get an inotify instance.
-	if fit := t.capacity.QuickWorkers(nodes, countTrafficChecks(p)); p.Quick != nil && p.Parallel <= fit {
-		t.trafficWorkers = fit
+	t.chooseConcurrency(f, capacity, p.Out)
+	for _, u := range t.plannedClusters {
+		clusters = append(clusters, u.Options())
 	}
 	if t.maxClusters > 1 || f.keep {
 		err = checkHostPorts(clusters)
@@ -56,20 +62,20 @@ func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindc
 
 // chooseConcurrency orders t.plannedClusters, and chooses how many clusters exist at once. On a large machine, it spreads the checks over copies of
 // the clusters. It makes no copies if the user customizes or keeps the clusters, because a copy could then clash with the original.
-func (t *kindTier) chooseConcurrency(f *runFlags, out io.Writer) {
-	t.plannedClusters, t.machine = schedule.Ordered(t.plannedClusters), schedule.Machine{Cores: t.capacity.Cores(), Clusters: t.maxClusters}
+func (t *kindTier) chooseConcurrency(f *runFlags, capacity preflight.Capacity, out io.Writer) {
+	t.plannedClusters, t.machine = schedule.Ordered(t.plannedClusters), schedule.Machine{Cores: capacity.Cores(), Clusters: t.maxClusters}
 	large, chosen := t.machine, f.flagSet.Changed("kind-parallel")
 	if !chosen {
 		large.Clusters = large.Cores
 	}
-	fits := func(units []schedule.Unit) bool { return t.capacity.Shortage(large, units) == "" }
+	fits := func(units []schedule.Unit) bool { return capacity.Shortage(large, units) == "" }
 	custom := f.keep || t.setUpCommand != "" || slices.ContainsFunc(t.plannedClusters, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
-	if !custom && (chosen || t.capacity.KnowsInotify()) && large.Cores > defaultMaxClusters && fits(t.plannedClusters) {
+	if !custom && (chosen || capacity.KnowsInotify()) && large.Cores > defaultMaxClusters && fits(t.plannedClusters) {
 		t.plannedClusters, t.machine = large.Spread(t.plannedClusters, fits), large
 		return
 	}
-	asked, why := min(t.maxClusters, len(t.plannedClusters)), t.capacity.Shortage(t.machine, t.plannedClusters)
-	for t.machine.Clusters = asked; t.machine.Clusters > 1 && t.capacity.Shortage(t.machine, t.plannedClusters) != ""; {
+	asked, why := min(t.maxClusters, len(t.plannedClusters)), capacity.Shortage(t.machine, t.plannedClusters)
+	for t.machine.Clusters = asked; t.machine.Clusters > 1 && capacity.Shortage(t.machine, t.plannedClusters) != ""; {
 		t.machine.Clusters--
 	}
 	if t.machine.Clusters < asked {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
@@ -25,14 +26,12 @@ type kindTier struct {
 
 	fileContents [][]byte // the content of kindConfigFile or of each of clusterFiles
 
-	capacity preflight.Capacity // the resources that are available for kind clusters
+	measureCapacity func([]kindcluster.Options) preflight.Capacity // returns the resources for kind clusters; nil if they are unknown
 
 	// Set by planClusters, and passed to clusterrun.Kind.
 	plannedClusters        []schedule.Unit
 	machine                schedule.Machine
 	hasSeveralServiceCIDRs bool
-
-	trafficWorkers int // how many traffic checks fit the inotify limit at once; 0 means the usual number
 }
 
 const (
@@ -78,8 +77,7 @@ func (t *kindTier) validate(f *runFlags) error {
 }
 
 func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
-	t.capacity = preflight.KindCapacity(ctx)
-	clusters, err := t.planClusters(f, p)
+	clusters, err := t.planForThisMachine(ctx, f, p)
 	if err != nil {
 		return nil, err
 	}
@@ -115,9 +113,6 @@ func (t *kindTier) childFlags(f *runFlags) (flags []string) {
 	}
 	if t.setUpCommand != "" {
 		flags = append(flags, "--set-up")
-	}
-	if t.trafficWorkers > 0 {
-		flags = append(flags, fmt.Sprint("--traffic-workers=", t.trafficWorkers))
 	}
 	return flags
 }

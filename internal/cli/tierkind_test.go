@@ -141,7 +141,6 @@ func TestArgumentsOfTheProcessThatJudgesCarryTheSelection(t *testing.T) {
 	f := parsedFlags(t, strings.Fields("--tier kind --suite proxy --focus alloc-* --focus api-* --feature Core --slow --parallel 3 --expectations none "+
 		"--implementation impl.yaml --profile core --seed 7 --shard 2/3 --kind-setup install")...)
 	to := clusterrun.Judged{Kubeconfig: "kc", ServiceCIDR: "10.97.0.0/24,fd00::/112", ReportDir: "out/conformance-abc-2", AgentImage: "agent:1", Outside: "kc.outside.yaml", OfKind: "conformance-abc-2"}
-	f.kind.trafficWorkers = 3
 	cmd := newRun()
 	if err := cmd.ParseFlags(f.childArguments(f.kind.childFlags(f), to)[1:]); err != nil {
 		t.Fatal(err)
@@ -149,7 +148,7 @@ func TestArgumentsOfTheProcessThatJudgesCarryTheSelection(t *testing.T) {
 	for name, want := range map[string]string{
 		"tier": "cluster", "tier-name": "kind", "kubeconfig": "kc", "service-cidr": "[\"10.97.0.0/24,fd00::/112\"]", "suite": "[proxy]", "focus": "[alloc-*,api-*]",
 		"feature": "[Core]", "profile": "[core]", "slow": "true", "parallel": "3", "seed": "7", "expectations": "none", "implementation": "impl.yaml", "agent-image": "agent:1", "outside": "kc.outside.yaml", "disposable": "true", "deleted-after": "true", "set-up": "true", "of-kind": "conformance-abc-2",
-		"report-dir": "out/conformance-abc-2", "shard": "2/3", "traffic-workers": "3",
+		"report-dir": "out/conformance-abc-2", "shard": "2/3",
 	} {
 		if got := cmd.Flags().Lookup(name).Value.String(); got != want {
 			t.Errorf("--%s is %s, want %s", name, got, want)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"runtime"
 	"slices"
@@ -28,20 +29,31 @@ type Capacity struct {
 }
 
 // KindCapacity queries the container engine, which may run in a virtual machine. It ignores errors, because the function Kind reports them.
-func KindCapacity(ctx context.Context) Capacity {
-	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
-	defer cancel()
-	var info containerengine.Info
-	if engine, err := containerengine.Detect(); err == nil {
-		info, _ = engine.Info(ctx)
+// It reads the limits of another kernel only if clusters are given, and may pull their node image for that.
+func KindCapacity(ctx context.Context, out io.Writer, clusters []kindcluster.Options) Capacity {
+	engine, err := containerengine.Detect()
+	if err != nil {
+		return Capacity{}
 	}
-	host := newKindHost(info)
+	query, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	info, err := engine.Info(query)
+	if err == nil && !info.SharesKernel() && len(clusters) > 0 {
+		image := clusters[0].Images()[0]
+		if _, err := engine.Run(query, "image", "inspect", "--", image); err != nil {
+			fmt.Fprintln(out, "pulling", image)
+			_, _ = engine.Run(ctx, "pull", "--", image) // kind tries again, and reports a failure
+		}
+	}
+	query, cancel = context.WithTimeout(ctx, engineTimeout) // the pull has no time limit
+	defer cancel()
+	host := newKindHost(query, engine, info, clusters)
 	return host.capacity()
 }
 
 func (h *kindHost) capacity() Capacity {
 	const systemReserve = 512 << 20
-	return Capacity{h.CPUs, cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyInstancesSysctl)), h.CgroupV1, h.Kernel != "" && h.rootFS == nil}
+	return Capacity{h.CPUs, cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyInstancesSysctl)), h.CgroupV1, h.isRemote}
 }
 
 // Cores returns the number of cores to plan for. The environment variable GOMAXPROCS overrides the detected number.
@@ -58,40 +70,26 @@ func (c Capacity) Remote() bool { return c.isRemote }
 // KnowsInotify reports whether Shortage accounts for inotify instances.
 func (c Capacity) KnowsInotify() bool { return c.inotifyLimit > 0 }
 
-// MostQuickBackends is the number of backend pods of the largest --quick check. Every other --quick check has at most PodsPerCheck. `make budget`
-// verifies both numbers.
-const (
-	MostQuickBackends = 10
-	PodsPerCheck      = 8
-)
-
-// QuickWorkers returns how many --quick checks can run in parallel within the inotify limit, if that limit is too low for the default number. It
-// returns 0 if the limit is high enough, or too low for even one check.
-func (c Capacity) QuickWorkers(nodes, trafficChecks int) int {
-	if c.cgroupV1 || int(c.inotifyLimit) >= estimateInotifyInstances(nodes, trafficChecks, false) {
-		return 0
+// countLoad returns how many traffic checks the i-th cluster runs, and how many extra API servers it has at once.
+func countLoad(m schedule.Machine, units []schedule.Unit, i int) (trafficChecks, extraServers int) {
+	servers := map[string]bool{}
+	for _, item := range units[i].Items {
+		if item.Traffic && units[i].CarriesTraffic {
+			trafficChecks++
+		} else {
+			servers[item.Server] = true // the key "" counts as one more server, for checks that need other IP families
+		}
 	}
-	const hostReserve = 12 // inotify instances for the host's own daemons
-	pods := (int(c.inotifyLimit) - hostReserve - estimateInotifyInstances(nodes, 0, false)) / containersPerPod
-	shared := 2*nodes + 2 // a client and a host network pod on each node, a second client, and one for DNS
-	return max(0, (pods-shared-(MostQuickBackends-PodsPerCheck))/PodsPerCheck)
+	return trafficChecks, min(len(servers), schedule.Servers(m.Share(units, i)))
 }
 
 // Shortage returns a message if the host lacks the memory or inotify instances to run the m.Clusters largest clusters at once, or else "".
 func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 	var memory, inotify []int64
 	for i, u := range units {
-		servers, traffic := map[string]bool{}, 0
-		for _, item := range u.Items {
-			if item.Traffic && u.CarriesTraffic {
-				traffic++
-			} else {
-				servers[item.Server] = true // the key "" counts as one more server, for checks that need other IP families
-			}
-		}
-		pool := min(len(servers), schedule.Servers(m.Share(units, i)))
+		traffic, pool := countLoad(m, units, i)
 		memory = append(memory, controlPlaneMemory+int64(u.Nodes()-1)*workerMemory+int64(pool)*kindcluster.ServerMemory)
-		inotify = append(inotify, int64(estimateInotifyInstances(u.Nodes(), traffic, c.cgroupV1)))
+		inotify = append(inotify, int64(estimateInotifyInstances(u.Nodes(), traffic, pool, c.cgroupV1)))
 	}
 	if need := sumOfLargest(memory, m.Clusters); c.memory > 0 && need > c.memory {
 		return fmt.Sprintf("they need up to %.1f GiB of memory, and %.1f GiB is available", float64(need)/(1<<30), float64(c.memory)/(1<<30))

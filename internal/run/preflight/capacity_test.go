@@ -19,7 +19,7 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 		traffic.Items = append(traffic.Items, durations.Item{Declaration: &check.Declaration{Traffic: true}})
 		api.Items = append(api.Items, durations.Item{Declaration: &check.Declaration{}, Server: strconv.Itoa(i)})
 	}
-	desktop := (&kindHost{Info: containerengine.Info{Kernel: "linuxkit", CPUs: 1, Memory: 8 << 30}}).capacity()
+	desktop := (&kindHost{Info: containerengine.Info{Kernel: "linuxkit", CPUs: 1, Memory: 8 << 30}, isRemote: true}).capacity()
 	if t.Setenv("GOMAXPROCS", ""); desktop.Cores() != 1 || !desktop.Remote() {
 		t.Errorf("a virtual machine with one core: %d cores, %+v", desktop.Cores(), desktop)
 	}
@@ -32,8 +32,9 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 	}{
 		"nodes fit":          {desktop, 2, []schedule.Unit{{}, {}, traffic}, ""},
 		"API servers do not": {desktop, 2, []schedule.Unit{traffic, api}, "8.6 GiB"},
-		"two copies":         {Capacity{inotifyLimit: 512}, 2, copies, ""},
-		"three copies":       {Capacity{inotifyLimit: 512}, 3, copies, "702 inotify"},
+		"two copies":         {Capacity{inotifyLimit: 640}, 2, copies, ""},
+		"extra API servers":  {Capacity{inotifyLimit: 100, cgroupV1: true}, 2, []schedule.Unit{api, api}, "126 inotify"},
+		"three copies":       {Capacity{inotifyLimit: 512}, 3, copies, "885 inotify"},
 		"cgroup v1":          {Capacity{inotifyLimit: 512, cgroupV1: true}, 3, copies, ""},
 		"unknown":            {Capacity{}, 3, copies, ""},
 	} {
@@ -43,10 +44,28 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 	}
 }
 
-func TestAQuickRunShrinksToTheInotifyLimit(t *testing.T) {
-	for c, want := range map[Capacity]int{{}: 0, {inotifyLimit: 64}: 0, {inotifyLimit: 100}: 1, {inotifyLimit: 128}: 3, {inotifyLimit: 203}: 7, {inotifyLimit: 204}: 0, {inotifyLimit: 128, cgroupV1: true}: 0} {
-		if got := c.QuickWorkers(3, 70); got != want {
-			t.Errorf("%+v: got %d, want %d", c, got, want)
+func TestWhichRunsFitAnInotifyLimit(t *testing.T) {
+	cluster := func(workers, traffic int) schedule.Unit {
+		u := schedule.Unit{CarriesTraffic: true, Cluster: kindcluster.Options{Workers: workers}}
+		for i := range traffic + 30 {
+			u.Items = append(u.Items, durations.Item{Declaration: &check.Declaration{Traffic: i < traffic}, Server: strconv.Itoa(i)})
+		}
+		return u
+	}
+	for name, c := range map[string]struct {
+		unit        schedule.Unit
+		quick, fits bool
+		limit       int
+	}{
+		"--quick on stock Ubuntu":    {cluster(2, 70), true, true, 128},
+		"--quick with five workers":  {cluster(5, 70), true, false, 128},
+		"no traffic on stock Ubuntu": {cluster(0, 0), false, true, 128},
+		"all suites on stock Ubuntu": {cluster(2, 400), false, false, 128},
+		"no room for API servers":    {cluster(5, 400), false, false, 400},
+		"hack/prepare-runner.sh":     {cluster(5, 400), false, true, 512},
+	} {
+		if got := planInotify(schedule.Machine{Cores: 8, Clusters: 1}, []schedule.Unit{c.unit}, c.quick, false); (got.required <= c.limit) != c.fits || got.peak < got.required {
+			t.Errorf("%s: got %+v with a limit of %d", name, got, c.limit)
 		}
 	}
 }

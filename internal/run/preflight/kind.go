@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
+	"encoding/base64"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/netip"
 	"os"
 	"slices"
@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/version"
-	"sigs.k8s.io/kind/pkg/apis/config/defaults"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/memory"
@@ -28,10 +28,10 @@ import (
 // engineTimeout bounds the queries to the container engine, in case it hangs.
 const engineTimeout = 30 * time.Second
 
-// Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only
-// the engine. trafficChecks is the number of checks that will start pods, and workers is the result of QuickWorkers if
-// the run uses that limit. It reports a Problem only if failure is all but certain, so a run may refuse to start after a Problem.
-func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, workers int) []Finding {
+// Kind checks whether this machine can run the planned kind clusters. Without clusters, as for --reuse, it checks only the engine. trafficChecks
+// is the number of checks that will start pods, and quick says that they are those of --quick or --smoke. It reports a Problem only
+// if failure is all but certain, so a run may refuse to start after a Problem.
+func Kind(ctx context.Context, m schedule.Machine, units []schedule.Unit, trafficChecks int, quick bool) []Finding {
 	const name = "container engine"
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
@@ -46,11 +46,14 @@ func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, wo
 	if info.OS == "windows" {
 		return []Finding{{name, "Docker runs Windows containers", "switch to Linux containers", Problem}}
 	}
-	host := newKindHost(info)
-	host.quickWorkerCount = workers
-	host.engine, host.trafficCheckCount, host.runEngineCommand = engine, trafficChecks, func(args ...string) (string, error) { return engine.Run(ctx, args...) }
+	var clusters []kindcluster.Options
+	for _, u := range units {
+		clusters = append(clusters, u.Options())
+	}
+	host := newKindHost(ctx, engine, info, clusters)
+	host.trafficCheckCount, host.inotify = trafficChecks, planInotify(m, units, quick, info.CgroupV1)
 	return slices.Concat([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}},
-		host.check(clusters), checkKindConfigs(ctx, clusters, host.rootFS != nil))
+		host.check(clusters), checkKindConfigs(ctx, clusters, !host.isRemote))
 }
 
 // kindHost is the machine that runs the node containers.
@@ -58,19 +61,39 @@ type kindHost struct {
 	containerengine.Info
 	engine           containerengine.Engine
 	runEngineCommand func(args ...string) (string, error)
-	rootFS           fs.FS // nil if the engine runs on another kernel
-	availableMemory  int64 // memory in bytes; 0 if unknown
+	isRemote         bool                              // the engine runs on another kernel
+	readKernelFile   func(path string) ([]byte, error) // nil if the files of the engine's kernel are not readable
+	availableMemory  int64                             // memory in bytes; 0 if unknown
 
-	trafficCheckCount, quickWorkerCount int
+	trafficCheckCount int
+	inotify           inotifyNeed
 }
 
-func newKindHost(info containerengine.Info) kindHost {
-	host := kindHost{Info: info}
+func newKindHost(ctx context.Context, engine containerengine.Engine, info containerengine.Info, clusters []kindcluster.Options) kindHost {
+	host := kindHost{Info: info, engine: engine, runEngineCommand: func(args ...string) (string, error) { return engine.Run(ctx, args...) }}
 	if info.SharesKernel() {
-		host.rootFS = os.DirFS("/")
+		host.readKernelFile = func(path string) ([]byte, error) { return os.ReadFile("/" + path) }
 		host.availableMemory, _ = memory.Available() // 0 if unknown
+	} else if host.isRemote = info.Kernel != ""; host.isRemote && len(clusters) > 0 {
+		host.readThroughContainer(clusters[0].Images()[0])
 	}
 	return host
+}
+
+// readThroughContainer makes the files of a remote kernel readable, by copying those that the checks read out of a container of the node image.
+func (h *kindHost) readThroughContainer(image string) {
+	const script = `for file in proc/config.gz proc/modules proc/sys/fs/inotify/* proc/sys/kernel/keys/maxkeys proc/sys/net/core/wmem_default \
+	proc/sys/net/ipv6/conf/all/disable_ipv6; do echo "$file $(base64 -w0 $file)"; done`
+	out, err := h.runEngineCommand("run", "--rm", "--pull=never", "--network=none", "--workdir=/", "--entrypoint=sh", "--", image, "-c", script)
+	if err != nil {
+		return
+	}
+	files := map[string]string{}
+	for line := range strings.Lines(out) {
+		path, content, _ := strings.Cut(line, " ")
+		files[path] = content
+	}
+	h.readKernelFile = func(path string) ([]byte, error) { return base64.StdEncoding.DecodeString(files[path]) }
 }
 
 func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
@@ -92,7 +115,9 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 		findings = append(findings, h.checkIPv6())
 	}
 	findings = append(findings, h.checkInotify(1+workers), h.checkMemory(workers))
-	findings = slices.Concat(findings, h.checkRootlessLimits(clusters), h.checkFirewallBackend())
+	if h.Rootless {
+		findings = slices.Concat(findings, h.checkRootlessEngine(), h.checkRootlessLimits(clusters))
+	}
 	slices.Sort(images)
 	for _, image := range slices.Compact(images) {
 		findings = append(findings, h.checkNodeImage(image))
@@ -109,10 +134,10 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 
 // readFile returns the content of a file of the host, or "" if it cannot be read.
 func (h *kindHost) readFile(path string) string {
-	if h.rootFS == nil {
+	if h.readKernelFile == nil {
 		return ""
 	}
-	data, _ := fs.ReadFile(h.rootFS, path)
+	data, _ := h.readKernelFile(path)
 	return string(data)
 }
 
@@ -120,6 +145,14 @@ func (h *kindHost) readFile(path string) string {
 func (h *kindHost) sysctl(name string) int {
 	n, _ := strconv.Atoi(strings.TrimSpace(h.readFile("proc/sys/" + strings.ReplaceAll(name, ".", "/"))))
 	return n
+}
+
+// sudo returns the advice to run a command as root on the engine's kernel.
+func (h *kindHost) sudo(command string) string {
+	if h.isRemote {
+		return fmt.Sprintf("run `sudo %s` on the engine's machine", command)
+	}
+	return fmt.Sprintf("run `sudo %s`", command)
 }
 
 // kernelConfig returns the kernel's build configuration, or "" if it is not published.
@@ -145,16 +178,16 @@ func (h *kindHost) checkKernel(mode string) Finding {
 		return Finding{name, fmt.Sprintf("Linux %s (support for %s mode not checked: the kernel configuration is not readable)", h.Kernel, mode), "", OK}
 	case !strings.Contains(config, "\n"+option+"="):
 		return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, option, h.Kernel), fix, Problem}
-	case mode == "iptables" && h.trafficCheckCount > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="): // only a warning, because checks without session affinity still work
-		return Finding{name, fmt.Sprintf("Linux %s was built without xt_recent (CONFIG_NETFILTER_XT_MATCH_RECENT), so kube-proxy cannot write its iptables rules while any Service has session affinity, and checks will fail", h.Kernel),
-			fix + " (on WSL 2, run `wsl --update`)", Warning}
+	case mode == "iptables" && h.trafficCheckCount > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="):
+		return Finding{name, fmt.Sprintf("Linux %s was built without xt_recent (CONFIG_NETFILTER_XT_MATCH_RECENT), so kube-proxy cannot write its iptables rules while any Service has session affinity", h.Kernel),
+			fix + " (on WSL 2, run `wsl --update`)", Problem}
 	}
 	return Finding{name, fmt.Sprintf("Linux %s supports %s mode", h.Kernel, mode), "", OK}
 }
 
 func (h *kindHost) checkIPv6() Finding {
 	const name, otherwise = "IPv6", ", or test IPv4 only with --service-cidr 10.96.0.0/16"
-	if h.rootFS != nil && h.readFile("proc/sys/net/ipv6/conf/all/disable_ipv6") == "" { // the value is per network namespace, so only a missing file shows that IPv6 is off
+	if h.readKernelFile != nil && h.readFile("proc/sys/net/ipv6/conf/all/disable_ipv6") == "" { // the value is per network namespace, so only a missing file shows that IPv6 is off
 		return Finding{name, "the kernel has no IPv6 support", "boot without ipv6.disable=1" + otherwise, Problem}
 	}
 	network, field := cmp.Or(os.Getenv("KIND_EXPERIMENTAL_DOCKER_NETWORK"), "kind"), "{{.EnableIPv6}}"
@@ -170,29 +203,6 @@ func (h *kindHost) checkIPv6() Finding {
 	return Finding{name, "kind enables it when it creates its container network", "", OK}
 }
 
-func (h *kindHost) checkInotify(nodes int) Finding {
-	// The inotify instances and watches to allow for each node that runs test pods. All nodes share the limits of one user.
-	const name, instancesPerNode, watchesPerNode = "inotify", 64, 8192
-	instances, watches := h.sysctl(inotifyInstancesSysctl), h.sysctl("fs.inotify.max_user_watches")
-	if instances == 0 || watches == 0 {
-		return Finding{name, "not checked: the limits of the engine's kernel are not readable", "", OK}
-	}
-	detail := fmt.Sprintf("max_user_instances=%d, max_user_watches=%d", instances, watches)
-	fix := fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
-		max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode))
-	switch need := estimateInotifyInstances(nodes, h.trafficCheckCount, h.CgroupV1); {
-	case h.quickWorkerCount > 0:
-		return Finding{name, fmt.Sprintf("%s: checks run only %d at a time, so that their pods fit; a higher limit is faster", detail, h.quickWorkerCount), fix, Warning}
-	case instances < need:
-		return Finding{name, fmt.Sprintf("%s: a %d-node cluster and its pods need about %d instances", detail, nodes, need), fix, Problem}
-	case instances >= nodes*instancesPerNode && watches >= nodes*watchesPerNode:
-		return Finding{name, detail, "", OK}
-	}
-	return Finding{name, fmt.Sprintf(`%s: on a %d-node cluster, nodes or pods may fail with "too many open files"`, detail, nodes), fix, Warning}
-}
-
-const inotifyInstancesSysctl = "fs.inotify.max_user_instances"
-
 // containersPerPod is the number of containers in a pod, including the sandbox (pause) container.
 const containersPerPod = 2
 
@@ -200,19 +210,9 @@ const containersPerPod = 2
 func estimateContainers(nodes, trafficChecks int) int {
 	const (
 		systemPods, systemPodsPerNode = 7, 2
-		maxTestPods                   = 80
+		podsPerCheck, maxTestPods     = 8, 80
 	)
-	return containersPerPod * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*PodsPerCheck, maxTestPods))
-}
-
-// estimateInotifyInstances estimates how many inotify instances a cluster needs. On cgroup v2, containerd holds one for every
-// container and sandbox, to detect out-of-memory events. kube-proxy exits if it cannot get an instance.
-func estimateInotifyInstances(nodes, trafficChecks int, cgroupV1 bool) int {
-	const daemonsPerNode = 6 // inotify instances used by systemd, containerd and the kubelet
-	if cgroupV1 {
-		return nodes * daemonsPerNode
-	}
-	return nodes*daemonsPerNode + estimateContainers(nodes, trafficChecks)
+	return containersPerPod * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*podsPerCheck, maxTestPods))
 }
 
 func (h *kindHost) checkMemory(workers int) Finding {
@@ -239,8 +239,6 @@ func (h *kindHost) checkNodeImage(image string) Finding {
 		return Finding{name, fmt.Sprintf("%q is no image reference", image), "render the template first", Warning}
 	case warning != "":
 		return Finding{name, short + ": " + warning, "", Warning}
-	case h.CgroupV1 && image == defaults.Image:
-		return Finding{name, "the engine uses cgroup v1, on which the kubelet of " + short + " does not start by default", "switch to cgroup v2, or pass a --node-image older than v1.35", Warning}
 	case err != nil:
 		return Finding{name, short + " is not present locally and will be pulled", "", OK}
 	case !strings.Contains(entrypoint, "/sbin/init"):

@@ -80,6 +80,9 @@ type Info struct {
 	NFTables bool // Docker uses its nftables firewall backend
 	CgroupV1 bool
 	Desktop  bool // the engine is Docker Desktop
+	// HasControllers says that the engine may use the cpu, memory and pids cgroup controllers, by the same test as kind.
+	HasControllers bool
+	LogDriver      string // of Podman only
 }
 
 // Info queries the engine. It fails if the engine is not running.
@@ -95,10 +98,14 @@ func (e Engine) Info(ctx context.Context) (Info, error) {
 		NCPU                                                                               int
 		FirewallBackend                                                                    struct{ Driver string }
 		SecurityOptions, ServerErrors                                                      []string
+		CgroupDriver                                                                       string
+		CPUShares, MemoryLimit, PidsLimit                                                  bool
 		// Podman reports the fields below.
 		Version struct{ Version string }
 		Host    struct {
 			OS, Arch, Kernel, CgroupVersion string
+			LogDriver                       string
+			CgroupControllers               []string
 			MemTotal                        int64
 			CPUs                            int
 			Security                        struct{ Rootless bool }
@@ -109,6 +116,10 @@ func (e Engine) Info(ctx context.Context) (Info, error) {
 	}
 	if len(raw.ServerErrors) > 0 { // some Docker clients exit 0 even if they cannot reach the server
 		return Info{}, fmt.Errorf("%s info: %s", e, strings.Join(raw.ServerErrors, "; "))
+	}
+	hasControllers := raw.CgroupDriver != "none" && raw.CPUShares && raw.MemoryLimit && raw.PidsLimit
+	if has := raw.Host.CgroupControllers; e == Podman { // Podman 3 may not list its controllers
+		hasControllers = strings.HasPrefix(raw.Version.Version, "3.") || slices.Contains(has, "cpu") && slices.Contains(has, "memory") && slices.Contains(has, "pids")
 	}
 	return Info{
 		Version:  cmp.Or(raw.ServerVersion, raw.Version.Version),
@@ -121,6 +132,9 @@ func (e Engine) Info(ctx context.Context) (Info, error) {
 		NFTables: strings.HasPrefix(raw.FirewallBackend.Driver, "nftables"),
 		CgroupV1: raw.CgroupVersion == "1" || raw.Host.CgroupVersion == "v1",
 		Desktop:  strings.Contains(raw.OperatingSystem, "Docker Desktop"),
+
+		HasControllers: hasControllers,
+		LogDriver:      raw.Host.LogDriver,
 	}, nil
 }
 

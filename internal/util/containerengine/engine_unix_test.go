@@ -37,6 +37,26 @@ func TestDetect(t *testing.T) {
 	}
 }
 
+func TestWhichEnginesHaveTheCgroupControllers(t *testing.T) {
+	for _, c := range []struct {
+		engine Engine
+		info   string
+		want   bool
+	}{
+		{Docker, `{"CgroupDriver":"systemd","CPUShares":true,"MemoryLimit":true,"PidsLimit":true}`, true},
+		{Docker, `{"CgroupDriver":"systemd","CPUShares":false,"MemoryLimit":true,"PidsLimit":true}`, false},
+		{Docker, `{"CgroupDriver":"none","CPUShares":true,"MemoryLimit":true,"PidsLimit":true}`, false},
+		{Podman, `{"version":{"Version":"5.4.0"},"host":{"cgroupControllers":["cpu","memory","pids"]}}`, true},
+		{Podman, `{"version":{"Version":"5.4.0"},"host":{"cgroupControllers":["memory","pids"]}}`, false},
+		{Podman, `{"version":{"Version":"3.0.1"}}`, true},
+	} {
+		installFakeCommands(t, map[string]string{string(c.engine): c.info})
+		if got, err := c.engine.Info(t.Context()); err != nil || got.HasControllers != c.want {
+			t.Errorf("%s: got %+v, %v", c.info, got, err)
+		}
+	}
+}
+
 func TestInfo(t *testing.T) {
 	installFakeCommands(t, map[string]string{
 		"docker":  `{"ServerVersion":"5","OSType":"linux","Architecture":"aarch64","KernelVersion":"6.1","MemTotal":7,"NCPU":3,"SecurityOptions":["name=rootless"],"CgroupVersion":"1"}`,
