@@ -80,7 +80,7 @@ func (e environment) runChecks(t *testing.T) string {
 		selection, cmd.Args = apiChecks, append(cmd.Args, "--workers=0")
 	}
 	for _, id := range selection {
-		cmd.Args = append(cmd.Args, "--focus="+id)
+		cmd.Args = append(cmd.Args, "--focus="+id+": *") // without the checks that are mainly about other requirements
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, t.Output(), t.Output()
 	cmd.Env = append(cmd.Environ(), "KIND_EXPERIMENTAL_PROVIDER=docker", "KIND_EXPERIMENTAL_DOCKER_NETWORK="+networkName)
