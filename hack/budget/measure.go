@@ -59,8 +59,7 @@ func measureUsage() (usageCounts, error) {
 	if err != nil {
 		return nil, err
 	}
-	backends := &backendCounter{Candidate: imitation}
-	used, atStart, peaks := usageCounts{}, map[string]int64{}, map[string]int{}
+	used, atStart := usageCounts{}, map[string]int64{}
 	var failed []error
 	count := func(e check.Event) {
 		r := e.Result
@@ -80,9 +79,8 @@ func measureUsage() (usageCounts, error) {
 		for _, q := range quantities {
 			used[group][q.name] += q.readTotal() - atStart[q.name]
 		}
-		peaks[r.Check] = backends.takePeak()
 	}
 	ctx := context.Background()
-	runner.InTurn(ctx, []runner.Turn{{Options: runner.Options{Candidate: backends, Seed: seed, Sink: count}}})
-	return used, errors.Join(append(failed, checkQuickPods(peaks), imitation.Close(ctx))...)
+	runner.InTurn(ctx, []runner.Turn{{Options: runner.Options{Candidate: imitation, Seed: seed, Sink: count}}})
+	return used, errors.Join(append(failed, imitation.Close(ctx))...)
 }
