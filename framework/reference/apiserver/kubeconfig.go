@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
@@ -44,10 +45,17 @@ func MayWriteKubeconfig(path string) error {
 		return fmt.Errorf("kubeconfig %s: %w", path, err)
 	}
 	c, err := clientcmd.Load(data)
-	if err != nil || len(c.Contexts) != 1 || c.Contexts[contextName] == nil {
-		return fmt.Errorf("kubeconfig %s already exists and is for another cluster; choose a different path", path)
+	if err != nil || !isOwnKubeconfig(c) {
+		return fmt.Errorf("kubeconfig %s already exists and is for another cluster or user; choose a different path", path)
 	}
 	return nil
+}
+
+// isOwnKubeconfig reports whether c has no context, cluster or credential besides those that Kubeconfig writes.
+func isOwnKubeconfig(c *clientcmdapi.Config) bool {
+	user := c.AuthInfos[contextName]
+	return len(c.Contexts) == 1 && c.Contexts[contextName] != nil && len(c.Clusters) == 1 && c.Clusters[contextName] != nil &&
+		len(c.AuthInfos) == 1 && user != nil && equality.Semantic.DeepEqual(user, &clientcmdapi.AuthInfo{Token: user.Token})
 }
 
 // WriteKubeconfig writes the kubeconfig to a file that only its owner can read, see MayWriteKubeconfig. The file appears complete or not at all.

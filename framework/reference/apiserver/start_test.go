@@ -129,6 +129,14 @@ func TestTokenAndTLS(t *testing.T) {
 	foreign := filepath.Join(t.TempDir(), "config")
 	g.Expect(os.WriteFile(foreign, []byte("apiVersion: v1\nkind: Config\ncontexts: [{name: mine, context: {cluster: mine}}]\n"), 0o600)).To(Succeed())
 	g.Expect(s.WriteKubeconfig(foreign)).To(MatchError(ContainSubstring("is for another cluster")))
+	own, err := os.ReadFile(path)
+	g.Expect(err).NotTo(HaveOccurred())
+	for after, added := range map[string]string{"\nusers:\n": "- {name: me, user: {token: mine}}\n", "\nclusters:\n": "- {name: mine, cluster: {}}\n", "token: secret\n": "    client-key-data: eA==\n"} {
+		edited := []byte(strings.Replace(string(own), after, after+added, 1))
+		g.Expect(os.WriteFile(foreign, edited, 0o600)).To(Succeed())
+		g.Expect(s.WriteKubeconfig(foreign)).NotTo(Succeed(), added)
+		g.Expect(os.ReadFile(foreign)).To(Equal(edited))
+	}
 	g.Expect(s.WriteKubeconfig(filepath.Join(t.TempDir(), "missing", "kubeconfig"))).NotTo(Succeed())
 
 	config, err := clientcmd.BuildConfigFromFlags("", path)
