@@ -14,8 +14,8 @@ import (
 
 const unassignedProbeTimeout = 3 * time.Second
 
-// FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The result is
-// only informational: a check whose verdict depends on that behavior probes an unassigned address itself.
+// FindSurroundings probes how the network treats a pod's TCP connection to an unassigned address. The packets can leave the cluster, so only
+// `conformance init` calls it, to explain what an unused port of a Service does.
 func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candidate.Surrounding, err error) {
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
 	if err != nil {
@@ -27,30 +27,18 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 	if err != nil {
 		return nil, err
 	}
-	clients := []struct {
-		kind string
-		from candidate.Client
-	}{{"pods", FromPod(pod)}, {"nodes", Host(node.Name)}, {"clients outside", Outside(node.Name)}}
-	for _, client := range clients {
-		var probes []candidate.Probe
-		var asked []candidate.Surrounding
-		for _, a := range node.Addresses {
-			for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-				probes = append(probes, candidate.Probe{From: client.from, To: netip.AddrPortFrom(unassignedAddress(&what, a), 80), Protocol: protocol, Count: 1, Timeout: unassignedProbeTimeout, Repeats: udpRetransmissions})
-				asked = append(asked, candidate.Surrounding{Clients: client.kind, To: unassignedAddress(&what, a), Protocol: protocol})
-			}
-		}
-		outcomes, err := plane.Send(ctx, probes)
-		switch {
-		case candidate.IsUnavailable(err): // there is no such client
-			continue
-		case err != nil:
-			return nil, err
-		}
-		for i, os := range outcomes {
-			asked[i].Says = describeUnassignedOutcome(os[0])
-		}
-		found = append(found, asked...)
+	var probes []candidate.Probe
+	for _, a := range node.Addresses {
+		to := unassignedAddress(&what, a)
+		probes = append(probes, candidate.Probe{From: FromPod(pod), To: netip.AddrPortFrom(to, 80), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: unassignedProbeTimeout})
+		found = append(found, candidate.Surrounding{Clients: "pods", To: to, Protocol: corev1.ProtocolTCP})
+	}
+	outcomes, err := plane.Send(ctx, probes)
+	if err != nil {
+		return nil, err
+	}
+	for i, os := range outcomes {
+		found[i].Says = describeUnassignedOutcome(os[0])
 	}
 	return slices.DeleteFunc(found, func(s candidate.Surrounding) bool { return s.Says == "" }), nil
 }

@@ -30,6 +30,9 @@ func (c *Cluster) Plan(traffic bool) string {
 	default:
 		line("traffic", "pods on %d nodes, some in the host network; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.kubeProxyNotDetectedText()))
 		line("stray packets", "DNS queries, and packets to unserved cluster IPs or to addresses reserved for tests, can leave through the nodes' default route")
+		if c.options.Kubeconfig != "" && c.options.Outside == nil {
+			line("this machine", "probes a few node ports at each node's InternalIP; if that address is another host from here, use --outside")
+		}
 		if c.uploadsAgentBinary() {
 			line("test pods", "%s, with the agent delivered through the API server", c.image())
 		}

@@ -27,7 +27,7 @@ type Options struct {
 	Seed int64
 	// FailFast stops at the first failed MUST requirement that is not a known deviation.
 	FailFast bool
-	// Probe enables the CLI's preliminary probes, which detect how admission control treats Services and how the network treats unused IPs.
+	// Probe enables the CLI's preliminary probes, which detect how admission control treats Services.
 	Probe bool
 }
 
@@ -90,6 +90,6 @@ func Judge(ctx context.Context, c candidate.Candidate, o Options, onVerdict func
 		return nil, err
 	}
 	return plan.Run(ctx, func(context.Context) (*pipeline.Target, error) {
-		return &pipeline.Target{Candidate: c, KeepOpen: true, Shared: o.Beside, ProbeAdmission: o.Probe, ProbeNetwork: o.Probe}, nil
+		return &pipeline.Target{Candidate: c, KeepOpen: true, Shared: o.Beside, ProbeAdmission: o.Probe}, nil
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/observe"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
@@ -223,7 +224,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		}
 	}
 	stays := !t.deletedAfterRun
-	target := &pipeline.Target{Candidate: c, Workers: apiWorkerCount, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true, Scheduled: true}
+	target := &pipeline.Target{Candidate: c, Workers: apiWorkerCount, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: observe.Enabled(), Scheduled: true}
 	if what := c.Describe(); p.Traffic && what.Has(spec.DataPlane) {
 		target.Workers = c.TrafficWorkers()
 	}

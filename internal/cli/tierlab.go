@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/run/observe"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/tier/lab"
@@ -100,7 +101,7 @@ func (t *labTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 }
 
 func (t *labTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (_ *pipeline.Target, err error) {
-	target := &pipeline.Target{Workers: apiWorkerCount, Shared: t.attachName != "", ProbeAdmission: true, ProbeNetwork: t.surroundings != ""}
+	target := &pipeline.Target{Workers: apiWorkerCount, Shared: t.attachName != "", ProbeAdmission: true, ProbeNetwork: observe.Enabled()}
 	if t.attachName != "" {
 		target.Candidate, err = attachLab(ctx)
 	} else {

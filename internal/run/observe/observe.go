@@ -21,6 +21,9 @@ const enableEnvVar = "CONFORMANCE_OBSERVE"
 // is listed.
 func Enable() error { return os.Setenv(enableEnvVar, "1") }
 
+// Enabled reports whether this process or its parent has called Enable.
+func Enabled() bool { return os.Getenv(enableEnvVar) != "" }
+
 // An observer is a check that finds out how the implementation behaves where the specification leaves a choice. Its body calls recordDeclaration.
 type observer struct {
 	declarations []spec.Declarable
@@ -57,7 +60,7 @@ func (o *observer) loadBalancersNeeded() int {
 }
 
 var _ = ginkgo.Describe("the behavior of an implementation", func() {
-	if os.Getenv(enableEnvVar) == "" {
+	if !Enabled() {
 		return
 	}
 	for _, o := range observers {
