@@ -9,7 +9,7 @@ entry=${1:?name IMPLEMENTATION/VERSION/MODE}
 shift
 IFS=/ read -r implementation version mode <<<"$entry"
 make -s build
-work=conformance-report/publish/$entry # a path that tells nothing of this machine: the bundle repeats the command
+work=conformance-report/publish/$entry
 rm -rf "$work"
 mkdir -p "$work"
 export BUNDLE=$work/bundle
@@ -85,12 +85,6 @@ coredns/*/*)
 esac
 if ! [ -f "$BUNDLE.tar.gz" ]; then
   exit "$code"
-fi
-# The logs that kind exports after a failure take megabytes, and describe the machine. No verdict rests on them.
-if compgen -G "$BUNDLE/logs/*/kind-version.txt" >/dev/null; then
-  grep -v '  logs/' "$BUNDLE/SHA256SUMS" >"$work/SHA256SUMS"
-  mv "$work/SHA256SUMS" "$BUNDLE"
-  (cd "$work" && find bundle -maxdepth 1 -type f | LC_ALL=C sort | tar --owner=0 --group=0 --numeric-owner --mtime=@0 -cT - | gzip -n >bundle.tar.gz)
 fi
 bin/conformance report verify "$BUNDLE.tar.gz"
 mkdir -p "reports/$entry"

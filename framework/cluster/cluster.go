@@ -30,6 +30,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // Options configure the tier.
@@ -180,7 +181,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	server, err := versionOf(ctx, client)
 	if err != nil {
-		return nil, fmt.Errorf("cannot reach the API server at %s (%s): %w; check that the cluster is up and the credentials are valid", config.Host, source(o.Kubeconfig), err)
+		return nil, fmt.Errorf("cannot reach the API server at %s (%s): %w; check that the cluster is up and the credentials are valid", redact.Credentials(config.Host), source(o.Kubeconfig), err)
 	}
 	c := &Cluster{
 		options: o, access: access, cidrs: o.ServiceCIDRs, loadBalancers: semaphore.NewWeighted(candidate.MaxLoadBalancers),

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -43,6 +44,7 @@ func ReadOutside(file string) (*Outside, error) {
 	if err := yamlfile.Unmarshal(file, data, &o); err != nil {
 		return nil, err
 	}
+	redact.Secret(o.Token)
 	if o.Failed != "" {
 		return &o, nil
 	}

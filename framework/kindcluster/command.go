@@ -18,6 +18,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/service-conformance/conformance/internal/util/processgroup"
+	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
@@ -106,10 +107,9 @@ func checkKubeconfig(text []byte) error {
 	case strings.TrimSpace(string(text)) == "":
 		return errors.New("it printed nothing")
 	}
-	first, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
 	config, err := clientcmd.Load(text)
 	if err != nil || len(config.Clusters) == 0 {
-		return fmt.Errorf("it printed something else, which begins with %q", truncateText(first))
+		return errors.New("it printed something else") // do not quote the output, which may be a credential
 	}
 	if file := firstRelativePath(config); file != "" {
 		return fmt.Errorf("it refers to %s by a relative path: embed the file in the kubeconfig (kubectl config view --raw --flatten)", file)
@@ -157,7 +157,7 @@ func (c *Command) Destroy(ctx context.Context) error {
 		return nil
 	}
 	if err := c.run(ctx, c.Teardown, nil); err != nil {
-		return fmt.Errorf("teardown command `%s`: %w%s", c.ByHand(), cmp.Or(ctx.Err(), err), c.logTail())
+		return fmt.Errorf("teardown command `%s`: %w%s", redact.Credentials(c.ByHand()), cmp.Or(ctx.Err(), err), c.logTail())
 	}
 	return os.Remove(c.filePath(teardownRecordSuffix))
 }
@@ -183,7 +183,9 @@ func (c *Command) run(ctx context.Context, line string, out *os.File) error {
 }
 
 // runShellCommand runs a shell command, in dir if that exists. The output goes to the log file, but standard output goes to out if out is not nil.
+// Credentials are then removed from the log.
 func runShellCommand(ctx context.Context, line, dir, kubeconfig string, log, out *os.File) error {
+	redact.SecretsIn(line)
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", line)
 	cmd.Stdout, cmd.Stderr = log, log
 	if out != nil {
@@ -200,7 +202,7 @@ func runShellCommand(ctx context.Context, line, dir, kubeconfig string, log, out
 	if ctx.Err() != nil && cmd.Process != nil {
 		_ = processgroup.Kill(cmd.Process) // kill any processes that ignored the first signal
 	}
-	return err
+	return errors.Join(err, redact.LogFiles(log.Name()))
 }
 
 // logTail returns the end of the commands' log, as a suffix for an error.

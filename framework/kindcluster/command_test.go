@@ -115,8 +115,8 @@ func TestCommandThatFailsIsTornDown(t *testing.T) {
 		"exit code":         {"echo one >&2; echo no quota >&2; exit 3", acceptAnyCluster, "cluster command: exit status 3: no quota; its logs are in "},
 		"no such program":   {"conformance-no-such-program", acceptAnyCluster, "exit status 127: "},
 		"nothing printed":   {"echo all went well >&2", acceptAnyCluster, "it printed nothing: all went well"},
-		"a progress report": {"echo making; cat $D/kc", acceptAnyCluster, `something else, which begins with "making"`},
-		"a path":            {"echo $D/kc", acceptAnyCluster, "something else, which begins with"},
+		"a progress report": {"echo making; cat $D/kc", acceptAnyCluster, "it printed something else"},
+		"a path":            {"echo $D/kc", acceptAnyCluster, "it printed something else"},
 		"cluster misfits":   {"cat $D/kc", func(context.Context, string) error { return misfit }, "another range"},
 		"too much":          {"yes | head -c 2000000", acceptAnyCluster, "more than 1 MiB"},
 	} {

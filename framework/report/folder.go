@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/util/owned"
+	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
@@ -143,7 +144,7 @@ func (f *Folder) Add(r *check.Result) error { return f.keep(r) }
 
 // keep writes a line that a crash leaves.
 func (f *Folder) keep(what any) error {
-	line, err := json.Marshal(what)
+	line, err := json.Marshal(redact.Record(what, redact.Credentials))
 	if err != nil {
 		return err
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/run/anonymize"
 	"github.com/service-conformance/conformance/internal/util/owned"
-	"github.com/service-conformance/conformance/internal/util/wholefile"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -28,7 +28,8 @@ func newCertify() *cobra.Command {
 		Use:   "certify --implementation FILE",
 		Short: "test everything an implementation claims, and write a certification bundle",
 		Long: `Test everything that an implementation file claims, and write a bundle as a directory and a .tar.gz archive.
-The bundle holds the reports, the implementation file, logs, versions and checksums. Use "conformance report verify" to verify it.
+The bundle holds the reports, the implementation file, logs, versions and checksums. Placeholders replace the names and addresses
+of your cluster, and local paths. Use "conformance report verify" to verify it.
 
 Every check of a MUST runs; --slow adds the slow checks of other levels, and larger samples.
 A failure is a known deviation only if Kubernetes of the same release fails that check in
@@ -86,7 +87,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err != nil {
 		return usage("%w", err)
 	}
-	f.ReportDir, f.Certificate = dir, true
+	f.ReportDir, f.Certificate, f.bundle = dir, true, anonymize.New()
 	if f.essentialFlagForCertify() {
 		f.setFlag("essential", true)
 	}
@@ -109,16 +110,14 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reportWritten {
 		return runErr // nothing was tested, or a child process in the lab's network namespace has already written the bundle
 	}
-	for name, data := range map[string][]byte{bundle.ImplementationFile: claim, bundle.LogFile: []byte(log.String())} {
-		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
-			return harnessError("%w", err)
-		}
-	}
-	if err := f.kind.addConfigFilesToBundle(out, dir); err != nil {
-		return harnessError("%w", err)
+	arguments, err := f.bundle.Write(dir, anonymize.Inputs{
+		Arguments: f.Arguments, Paths: []string{f.configFile, sign}, Implementation: claim, KindConfigs: f.kind.fileContents, Log: log.String(),
+	})
+	if err != nil {
+		return harnessError("anonymize the bundle: %w", err)
 	}
 	archive, err := bundle.Seal(dir, bundle.Manifest{
-		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: spec.Digest(), Reproduce: commandLine(f.Arguments),
+		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: spec.Digest(), Reproduce: commandLine(arguments),
 	}, key)
 	if err != nil {
 		return harnessError("%w", err)

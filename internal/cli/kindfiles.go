@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
-	"github.com/service-conformance/conformance/internal/util/wholefile"
+	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -151,7 +149,7 @@ func (t *kindTier) clusterFromFile(path string) (o kindcluster.Options, err erro
 	return t.clusterOptionsFor(file)
 }
 
-// readAndKeepFile reads path, or standard input for "-". It keeps the content for addConfigFilesToBundle, because a pipe cannot be read twice.
+// readAndKeepFile reads path, or standard input for "-". It keeps the content for the bundle, because a pipe cannot be read twice.
 func (t *kindTier) readAndKeepFile(path string) (data []byte, err error) {
 	file := io.NopCloser(os.Stdin)
 	if path != "-" {
@@ -164,27 +162,9 @@ func (t *kindTier) readAndKeepFile(path string) (data []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster file: %w", err)
 	}
+	redact.SecretsIn(string(data))
 	t.fileContents = append(t.fileContents, data)
 	return data, nil
-}
-
-// credentialKeyPattern matches the keys under which containerd and kubeadm take secrets.
-var credentialKeyPattern = regexp.MustCompile(`(?i)\b(password|auth|identitytoken|token)"?\s*[=:]`)
-
-func (t *kindTier) addConfigFilesToBundle(out io.Writer, dir string) error {
-	for i, data := range t.fileContents {
-		name := "kind-config.yaml"
-		if i > 0 {
-			name = fmt.Sprintf("kind-config-%d.yaml", i+1)
-		}
-		if credentialKeyPattern.Match(data) {
-			fmt.Fprintf(out, "warning: %s in the bundle seems to contain a credential; check it before you publish the bundle\n", name)
-		}
-		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // checkHostPorts returns a usage error if two of the clusters publish the same host port, and so cannot exist at the same time.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 const testKindConfig = `kind: Cluster
@@ -65,18 +66,13 @@ func TestKindConfigDescribesTheClusters(t *testing.T) {
 	}
 }
 
-func TestTheBundleHoldsTheKindConfig(t *testing.T) {
+func TestTheKindConfigIsKeptForTheBundleAndItsPasswordIsSecret(t *testing.T) {
 	f, _, err := planKindClusters(t, "--kind-config FILE")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var out strings.Builder
-	dir := t.TempDir()
-	if err := f.kind.addConfigFilesToBundle(&out, dir); err != nil {
-		t.Fatal(err)
-	}
-	if got, _ := os.ReadFile(filepath.Join(dir, "kind-config.yaml")); string(got) != testKindConfig || !strings.Contains(out.String(), "credential") {
-		t.Errorf("the bundle holds %q; output %q", got, &out)
+	if got := f.kind.fileContents; len(got) != 1 || string(got[0]) != testKindConfig || strings.Contains(redact.Credentials(testKindConfig), "secret") {
+		t.Errorf("kept %q; output would show %q", got, redact.Credentials(testKindConfig))
 	}
 }
 

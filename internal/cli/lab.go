@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 func newLab() *cobra.Command {
@@ -152,7 +153,7 @@ func saveLogs(out io.Writer, l programRunner, dir string) (ended []report.EndedP
 			ended = append(ended, report.EndedProgram{Program: one.Program(), How: one.Died.Error(), Log: filepath.ToSlash(filepath.Join(filepath.Base(dir), one.File))})
 		}
 	}
-	if err = errors.Join(err, copyLogs(staging, filepath.Dir(dir), filepath.Base(dir), ended)); err != nil {
+	if err = errors.Join(err, redact.LogFiles(staging), copyLogs(staging, filepath.Dir(dir), filepath.Base(dir), ended)); err != nil {
 		fmt.Fprintln(os.Stderr, "conformance: cannot save the logs:", err)
 	}
 	if len(logs) > 0 {

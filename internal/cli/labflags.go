@@ -55,7 +55,7 @@ func serverOptions(o *programs.ServerOptions) options.Table {
 	return options.Table{
 		{Name: "etcd-command", Value: &o.EtcdCommand, Traits: options.Shell, Help: "shell command to run in place of etcd; placeholders: {endpoint} (the URL to listen on), {data} (a directory)"},
 		{Name: "kube-apiserver-command", Value: &o.APIServerCommand, Traits: options.Shell, Help: "shell command to run in place of kube-apiserver; it receives the same flags and must support --version"},
-		{Name: "kube-apiserver-flag", Value: &o.APIServerFlags, Traits: options.Repeated, Help: "extra API server flag, as in --kube-apiserver-flag=--enable-admission-plugins=DenyServiceExternalIPs; repeat it for more"},
+		{Name: "kube-apiserver-flag", Value: &o.APIServerFlags, Traits: options.Repeated | options.Shell, Help: "extra API server flag, as in --kube-apiserver-flag=--enable-admission-plugins=DenyServiceExternalIPs; repeat it for more"},
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
+	"github.com/service-conformance/conformance/internal/util/redact"
 	_ "github.com/service-conformance/conformance/suites/allocation" // each suite declares its checks when it is imported
 	_ "github.com/service-conformance/conformance/suites/apischema"
 	_ "github.com/service-conformance/conformance/suites/proxy"
@@ -49,7 +50,7 @@ func Main() int {
 		if e := (*exitError)(nil); errors.As(err, &e) {
 			code = e.code
 		}
-		text := err.Error()
+		text := redact.Credentials(err.Error())
 		if code == report.ExitUsage {
 			text = truncateUsageError(text)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 func (f *runFlags) clusterServiceCIDRs() []string {
@@ -24,8 +25,8 @@ func (f *runFlags) clusterServiceCIDRs() []string {
 // provisionClusters returns the target for a run that tests each cluster in a child process. Each child process gets extraFlags.
 func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, openClusters func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
 	clusters, err := openClusters(clusterrun.Options{
-		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
-		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
+		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir, Bundle: f.bundle,
+		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: redact.Writer{Out: os.Stderr}, Terminal: p.Terminal,
 		Runnable:  func(u *schedule.Unit) check.Plan { return p.Runnable(new(predictedDescription(new(u.Options())))) },
 		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(extraFlags, c) },
 	})

@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/util/owned"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 func newRun() *cobra.Command {
@@ -137,7 +138,7 @@ func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 	r := p.Undecided(cause)
 	r.Started, r.Candidate.Tier, r.Selection = time.Now(), f.Tier, &report.Selection{JUnitProperties: p.JUnitProperties}
 	r.Ended = []report.EndedProgram{{Program: "the set-up", How: cause.Error()}}
-	_, _ = r.WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit},
+	_, _ = redact.Record(r, redact.Credentials).WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit},
 		report.Face{File: report.RequirementsFile, Render: (*report.Report).RequirementsJUnit}) // the caller reports cause, so a write error is dropped
 }
 
@@ -166,11 +167,12 @@ func exitErrorFor(ctx context.Context, result *report.Report, err error) error {
 
 // plan validates the flags, fills in the rest of f.Config, and returns the plan of the run.
 func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
-	f.Out, f.Terminal = out, isTerminal(out)
+	f.optionTable.RegisterSecrets(f.flagSet)
+	f.Out, f.Terminal = redact.Writer{Out: out}, isTerminal(out)
 	f.Palette, f.Rerun, f.Part = paletteFor(f.Terminal), f.rerunCommand, f.cluster.tierNameInReport != ""
 	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.onVerdict
 	if to := f.cluster.parentOutputKind; to != "" {
-		relay := clusterrun.Relay{Out: out}
+		relay := clusterrun.Relay{Out: f.Out}
 		f.Palette, f.OnSchedule, f.OnProgress, f.OnVerdict = paletteFor(to == parentOutputTerminal), relay.Planned, relay.Event, relay.Verdict
 	}
 	f.optionTable.TrimLists()
@@ -246,8 +248,7 @@ func (f *runFlags) validate() (err error) {
 	if err != nil {
 		return usage("%w", err)
 	}
-	warnings = slices.Concat(f.appliedConfig.Warnings, warnings, options.RepeatWarnings(f.flagSet))
-	for _, warning := range append(warnings, f.optionTable.SecretWarnings(f.flagSet)...) {
+	for _, warning := range slices.Concat(f.appliedConfig.Warnings, warnings, options.RepeatWarnings(f.flagSet)) {
 		fmt.Fprintln(f.Out, "warning:", warning)
 	}
 	return f.selectedTier().validate(f)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/run/anonymize"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
@@ -39,6 +40,7 @@ type runFlags struct {
 	// These hold the flags of the same names, which buildOptionTable describes.
 	strict, keep, quick, smoke, resume bool
 
+	bundle               *anonymize.Bundle // set by `conformance certify`
 	reportWritten        bool
 	warnAboutCertifyGaps bool // set by `conformance init`, which warns about what certify could not test on this cluster
 

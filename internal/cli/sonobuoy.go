@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // sonobuoyFlags hold the state of a run as a Sonobuoy plugin.
@@ -76,7 +77,7 @@ func submitToSonobuoy(results *sonobuoy.Results, out io.Writer, outcome sonobuoy
 func sonobuoyOutcome(dir string, err error) sonobuoy.Outcome {
 	code, text := report.ExitConformant, ""
 	if err != nil {
-		code, text = report.ExitUsage, err.Error()
+		code, text = report.ExitUsage, redact.Credentials(err.Error())
 		if e := (*exitError)(nil); errors.As(err, &e) {
 			code = e.code
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // clusterTier tests an existing cluster through a kubeconfig, or the clusters that --cluster-command creates.
@@ -123,7 +124,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		Tier: t.tierNameInReport, Shard: p.Shard, Fenced: t.kindName != "", NoLoadBalancers: t.kindName != "" && t.deletedAfterRun && !t.ranSetUpCommand,
 	}
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
-	o.Alone, o.Resumes, o.Log, o.KeepPods = !p.Part, resumes, os.Stderr, p.KeepFailed
+	o.Alone, o.Resumes, o.Log, o.KeepPods = !p.Part, resumes, redact.Writer{Out: os.Stderr}, p.KeepFailed
 	t.policy.apply(&o, p)
 	if o.ServiceCIDRPool, err = t.serviceCIDRPool(); err != nil {
 		return nil, err
@@ -199,6 +200,8 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if t.commands.create != "" {
 		return t.provisionWithCommands(f, p)
 	}
+	source := kubeconfig.Source{Files: t.kubeconfig, Context: t.contextName}
+	f.bundle.AddCluster(ctx, source, t.outsideFile)
 	c, err := t.open(ctx, f, p)
 	if err != nil {
 		return nil, err
@@ -244,6 +247,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
 	}
 	target.Annotate = func(run *report.Run) {
+		f.bundle.AddCluster(ctx, source, t.outsideFile)
 		c.NoteDrains(&run.Candidate)
 		run.Outages += c.Outages()
 	}

@@ -25,7 +25,7 @@ func Compare(a, b *report.Report) (findings []string) {
 	same("catalogues", a.Catalogue, b.Catalogue)
 	same("control planes", a.Candidate.Implementation+" "+a.Candidate.Version, b.Candidate.Implementation+" "+b.Candidate.Version)
 	same("service proxies", a.Candidate.DataPlane.String(), b.Candidate.DataPlane.String())
-	same("load balancer settings", a.Candidate.LoadBalancer, b.Candidate.LoadBalancer)
+	same("load balancer settings", loadBalancerKeys(a), loadBalancerKeys(b))
 	same("proxy modes", a.Candidate.ProxyMode, b.Candidate.ProxyMode)
 	for _, d := range slices.Sorted(maps.Keys(spec.Declarables)) {
 		same("declaration "+string(d), a.Candidate.Declarations[d], b.Candidate.Declarations[d])
@@ -40,4 +40,10 @@ func Compare(a, b *report.Report) (findings []string) {
 		addFinding("%s: %s in one report, %s in the other", c.Requirement, c.Results()[0], c.Results()[1])
 	}
 	return findings
+}
+
+// loadBalancerKeys returns the load balancer settings without the values of annotations, which a bundle does not have.
+func loadBalancerKeys(r *report.Report) []any {
+	s := r.Candidate.LoadBalancer
+	return []any{s.Class, slices.Sorted(maps.Keys(s.Annotations)), slices.Sorted(maps.Keys(s.SingleAddressPool))}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
 // testCluster tests the i-th cluster and returns its report. All checks are inconclusive if testing fails, or if creation failed with err.
@@ -30,6 +31,10 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 			if r.usesExistingCluster {
 				on = c.Name
 			}
+		}
+		if r.Bundle != nil {
+			fmt.Fprintln(r.Err, "conformance:", err)
+			err = errors.New("its setup failed")
 		}
 		fmt.Fprintf(r.Out, "\nno checks ran on %s: %v\n", on, err)
 		return r.inconclusiveReport(i, "no cluster: "+err.Error())
@@ -50,7 +55,9 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 		outside, remove = r.startExternalClients(ctx, c)
 	}
 	preparing.Wait()
+	r.Bundle.AddCluster(ctx, kubeconfig.Source{Files: c.Kubeconfig}, outside)
 	result, err := r.testInChild(ctx, i, c.Cluster, outside, phase)
+	r.Bundle.AddCluster(ctx, kubeconfig.Source{Files: c.Kubeconfig}, outside)
 	r.cleanUpNowOrOnClose(ctx, func() {
 		var undoing sync.WaitGroup
 		undoing.Go(remove)
@@ -80,8 +87,8 @@ func (r *Run) exportLogsForError(ctx context.Context, i int, c *kindcluster.Clus
 	return fmt.Errorf("%w; its logs are in %s", cause, r.logsDir(i))
 }
 
-func discoverServiceCIDR(ctx context.Context, kubeconfig string) (string, error) {
-	c, err := cluster.Open(ctx, cluster.Options{Kubeconfig: kubeconfig})
+func discoverServiceCIDR(ctx context.Context, file string) (string, error) {
+	c, err := cluster.Open(ctx, cluster.Options{Kubeconfig: file})
 	if err != nil {
 		return "", err
 	}

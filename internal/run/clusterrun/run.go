@@ -22,9 +22,11 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/anonymize"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
@@ -45,6 +47,8 @@ type Options struct {
 	Arguments func(Judged) []string
 	// ReportDir is the directory for the reports and the cluster logs.
 	ReportDir string
+	// Bundle is set if ReportDir becomes a bundle. Nobody knows what the tools that create a cluster reveal, so their logs and errors then stay out of it.
+	Bundle *anonymize.Bundle
 	// Expectations returns the failures that are expected of an implementation.
 	Expectations func(*candidate.Description) (report.Expectations, error)
 	// FailFast skips the remaining clusters once a MUST requirement has failed.
@@ -158,6 +162,9 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	runClusters(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *readyCluster, err error, phase *serialPhase) {
 		r.progress.markClusterBegun(i)
 		result := r.testCluster(ctx, i, c, err, phase)
+		if err := redact.LogFiles(r.logsDir(i)); err != nil {
+			r.recordHarnessError(fmt.Errorf("remove credentials from the logs: %w", err))
+		}
 		r.progress.markClusterEnded(i)
 		parts[i].Report = result
 		if r.multiCIDR {
@@ -305,4 +312,9 @@ func (r *Run) clusterName(i int) string { return fmt.Sprintf("conformance-%s-%d"
 // clusterReportDir returns the directory for the i-th cluster's unmerged results. It is inside ReportDir, so that the results survive a crash.
 func (r *Run) clusterReportDir(i int) string { return filepath.Join(r.ReportDir, r.clusterName(i)) }
 
-func (r *Run) logsDir(i int) string { return filepath.Join(r.ReportDir, "logs", r.clusterName(i)) }
+func (r *Run) logsDir(i int) string {
+	if r.Bundle != nil {
+		return filepath.Join(filepath.Clean(r.ReportDir)+"-logs", r.clusterName(i))
+	}
+	return filepath.Join(r.ReportDir, "logs", r.clusterName(i))
+}

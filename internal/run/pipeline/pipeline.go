@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // Config specifies what a run tests and where its results go.
@@ -144,6 +145,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 			result = merged
 		}
 	}
+	result = redact.Record(result, redact.Credentials)
 	writeErr := p.Finish(folder, result)
 	if writeErr == nil && target.Reported != nil {
 		writeErr = target.Reported()
@@ -166,6 +168,7 @@ func (p *Plan) abortBeforeChecks(ctx context.Context, cause error) (*report.Repo
 	default:
 		return nil, cause
 	}
+	result = redact.Record(result, redact.Credentials)
 	folder, err := p.openReportDir()
 	if err == nil {
 		err = p.Finish(folder, result)

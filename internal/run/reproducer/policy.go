@@ -47,7 +47,8 @@ func (w *scriptWriter) writeCreateNamespace(v *variable, traffic bool) {
 	command, labels := `create_namespace "$`+w.variableName(v)+`"`, mergeLabels(own, w.policy.NamespaceLabels)
 	switch annotations := w.policy.NamespaceAnnotations; {
 	case len(annotations) > 0:
-		command += " " + quoteJSON(labels) + " " + quoteJSON(annotations)
+		w.writeLine("NAMESPACE_ANNOTATIONS=${NAMESPACE_ANNOTATIONS-%s}", quoteJSON(annotations)) // a bundle has placeholders for the values
+		command += " " + quoteJSON(labels) + ` "$NAMESPACE_ANNOTATIONS"`
 	case len(labels) > 0:
 		command += " " + quoteJSON(labels)
 	}

@@ -127,7 +127,8 @@ func TestScriptsFollowThePolicyOfTheRun(t *testing.T) {
 	}
 	script := string(p.script(""))
 	for _, text := range []string{
-		`create_namespace "$ns" '{"pod-security.kubernetes.io/enforce":"restricted"}' '{"owner":"it'\''s $HOME"}'`,
+		`NAMESPACE_ANNOTATIONS=${NAMESPACE_ANNOTATIONS-'{"owner":"it'\''s $HOME"}'}`,
+		`create_namespace "$ns" '{"pod-security.kubernetes.io/enforce":"restricted"}' "$NAMESPACE_ANNOTATIONS"`,
 		`NODE_SELECTOR=${NODE_SELECTOR-'pool in (a, b)'} TOLERATIONS=${TOLERATIONS-'a=b c:NoExecute'}`,
 		`start_pod web-1 "$node1" '{"app":"web","team":"net"}'`, "# To pull as the run did, set IMAGE=mirror.example/busybox\n",
 		"\nrestrict_pods() {", "\nis_tolerated() {", "\npod_tolerations() {", "\ncopy_pull_secret() {",

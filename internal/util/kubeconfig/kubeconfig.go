@@ -3,6 +3,7 @@ package kubeconfig
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +16,9 @@ import (
 	_ "k8s.io/client-go/plugin/pkg/client/auth" // auth providers such as oidc; exec plugins need no import
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // Default returns the files of $KUBECONFIG, or else ~/.kube/config, as a path list. It omits files that do not exist, so it may be empty.
@@ -58,6 +62,7 @@ func (s Source) Load() (*rest.Config, Source, error) {
 	if err != nil {
 		return nil, s, fmt.Errorf("kubeconfig %s: %w", s.Files, err)
 	}
+	registerCredentials(merged)
 	name := cmp.Or(s.Context, merged.CurrentContext)
 	if merged.Contexts[name] == nil {
 		return nil, s, fmt.Errorf("kubeconfig %s has no context %q; use --context with one of %q", s.Files, name, slices.Sorted(maps.Keys(merged.Contexts)))
@@ -67,4 +72,15 @@ func (s Source) Load() (*rest.Config, Source, error) {
 		return nil, s, fmt.Errorf("kubeconfig %s: %w", s.Files, err)
 	}
 	return config, Source{strings.Join(files, string(filepath.ListSeparator)), name}, nil
+}
+
+// registerCredentials keeps the credentials of a kubeconfig out of all output.
+func registerCredentials(config *clientcmdapi.Config) {
+	for _, cluster := range config.Clusters {
+		redact.SecretInURL(cluster.Server)
+		redact.SecretInURL(cluster.ProxyURL)
+	}
+	for _, user := range config.AuthInfos {
+		redact.Secret(user.Token, user.Password, string(user.ClientKeyData), base64.StdEncoding.EncodeToString(user.ClientKeyData))
+	}
 }

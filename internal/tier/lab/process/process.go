@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/internal/util/processgroup"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // Command describes a server process to start.
@@ -195,7 +196,7 @@ func LogTail(path string, lines int) string {
 		return "(unreadable log: " + err.Error() + ")"
 	}
 	var all, severe []string
-	for line := range strings.Lines(string(b)) {
+	for line := range strings.Lines(redact.Log(string(b))) {
 		line = strings.TrimSpace(line)
 		if line == "" {
 			continue
