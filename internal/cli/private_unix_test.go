@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,9 +19,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
 // Each planted credential contains "sesame", and each other private value "planted".
@@ -153,8 +156,16 @@ func TestABundleIsAnonymousAndStillWorks(t *testing.T) {
 }
 
 func TestARunDoesNotProbeUnassignedAddressesForItsOwnInformation(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
-	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
+	dir := t.TempDir()
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+		var probes []candidate.Probe
+		if !strings.HasSuffix(r.URL.Path, agent.PathProbe) || strings.Contains(r.URL.Path, "path-") || json.NewDecoder(r.Body).Decode(&probes) != nil {
+			return false
+		}
+		return json.NewEncoder(w).Encode(slices.Repeat([][]candidate.Outcome{{{Result: candidate.Refused}}}, len(probes))) == nil
+	}})
 	stdout, stderr, _ := runConformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--agent-image", "agent", "--focus", "proxy-tcp-forwarded-1", "--max-wait", "1s", "--report-dir", "out")
 	expectNowhere(t, `"surroundings"|treats unused addresses`, filepath.Join(dir, "out"), stdout+stderr)
 	if !strings.Contains(stdout, "probes a few node ports at each node's InternalIP") {

@@ -28,6 +28,7 @@ type Bundle struct {
 	nodes       map[string][]string // the addresses and DNS names of each node
 	addresses   []string            // other IP addresses
 	directories []string
+	flags       []string // names of flags and their placeholders, which a file such as "kubeconfig" must not change
 }
 
 // New returns a Bundle that knows no cluster yet.
@@ -67,7 +68,7 @@ func (b *Bundle) Write(dir string, in Inputs) (arguments []string, err error) {
 	}
 	b.addMachine()
 	b.addNodes()
-	b.values.Keep(publicText(r))
+	b.values.Keep(publicText(r) + strings.Join(b.flags, " "))
 	for _, p := range b.phrases {
 		b.values.Add(p[0], p[1])
 	}

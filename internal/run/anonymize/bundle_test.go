@@ -79,7 +79,7 @@ func TestInputsAreAnonymized(t *testing.T) {
 	})).To(Succeed())
 	arguments, err := New().Write(dir, Inputs{
 		Arguments: []string{
-			"certify", "--context", "test", "--kubeconfig=kc", "--kind-config", "planted.yaml", "--namespace-annotation", "team=a", "--namespace-annotation", "inject=false",
+			"certify", "--context", "test", "--kubeconfig=kubeconfig", "--out", "bundle", "--kind-config", "planted.yaml", "--namespace-annotation", "team=a", "--namespace-annotation", "inject=false",
 			"--agent-image", "planted.example.com/agent:v1", "--base-image", "registry.k8s.io/busybox", "--proxy-command", "/opt/planted/proxy {node} 2>/dev/null",
 		},
 		Implementation: []byte("loadBalancer:\n  annotations: {subnets: 'planted-a,planted-b', internal: true}\n"),
@@ -94,7 +94,7 @@ containerdConfigPatches:
 		Log: "run --context test --namespace-annotation team=a: a test",
 	})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(strings.Join(arguments, " ")).To(Equal("certify --context CONTEXT --kubeconfig=KUBECONFIG --kind-config kind-config.yaml " +
+	g.Expect(strings.Join(arguments, " ")).To(Equal("certify --context CONTEXT --kubeconfig=KUBECONFIG --out conformance-bundle --kind-config kind-config.yaml " +
 		"--namespace-annotation team=REDACTED --namespace-annotation inject=false --agent-image registry.example/agent:v1 --base-image registry.k8s.io/busybox " +
 		"--proxy-command $DIR/proxy {node} 2>/dev/null"))
 	files := expectAnonymous(g, dir)

@@ -3,6 +3,7 @@ package anonymize
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -62,7 +63,10 @@ func (b *Bundle) hideFlags(arguments []string) []string {
 		if hidden == "" || value == "" {
 			continue
 		}
-		b.values.Add(value, hidden)
+		if flag != "--out" || value != filepath.Base(value) { // the archive has that name anyway, and it can be a word such as "logs"
+			b.values.Add(value, hidden)
+		}
+		b.flags = append(b.flags, flag, hidden)
 		b.phrases = append(b.phrases, [2]string{flag + " " + shellescape.Quote(value), flag + " " + hidden})
 		if joined {
 			arguments[i] = flag + "=" + hidden

@@ -142,11 +142,11 @@ func Config(text string) string {
 }
 
 // Log is Config for the output of another program. A script that traces itself prints whichever variables it uses, so Log also replaces the value of
-// each environment variable by its name, unless that is a word or a path.
+// each environment variable by its name, unless it is a word, a phrase or a path.
 func Log(text string) string {
 	variables := Table{InWords: true}
 	for _, variable := range os.Environ() {
-		if name, value, _ := strings.Cut(variable, "="); !wordPattern.MatchString(value) && !filepath.IsAbs(value) {
+		if name, value, _ := strings.Cut(variable, "="); !wordPattern.MatchString(value) && !filepath.IsAbs(value) && !strings.Contains(value, " ") {
 			variables.Add(value, "$"+name)
 		}
 	}
