@@ -287,6 +287,7 @@ linters:
             - github.com/service-conformance/conformance/internal/run/catches
             - github.com/service-conformance/conformance/internal/run/quick
             - github.com/service-conformance/conformance/internal/util/plaintext
+            - github.com/service-conformance/conformance/internal/util/redact
             - github.com/service-conformance/conformance/internal/util/yamlfile
           deny: *everything
         clusterrun:
