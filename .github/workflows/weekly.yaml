@@ -1,6 +1,7 @@
 name: weekly
 
 # What takes too long for every change: long fuzzing with a corpus that grows from week to week.
+# It also watches the conformance tests that Kubernetes has announced.
 on:
   schedule:
     - cron: "17 3 * * 1"
@@ -14,6 +15,14 @@ permissions:
   contents: read
 
 jobs:
+  future-conformance:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      - run: curl -fsSL --retry 3 -o "$RUNNER_TEMP/future.yaml" https://raw.githubusercontent.com/kubernetes/kubernetes/master/test/conformance/testdata/future-conformance.yaml
+      - run: hack/future-conformance.sh "$RUNNER_TEMP/future.yaml"
+
   fuzz:
     runs-on: ubuntu-latest
     timeout-minutes: 350

@@ -41,6 +41,14 @@ func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	return &p, nil
 }
 
+// ModeOf returns the mode in which the given version of kube-proxy runs with this configuration. The default changes in 1.40 (KEP-5343).
+func (p *KubeProxyConfiguration) ModeOf(version string) string {
+	if v, err := spec.ParseVersion(version); err == nil && v.Minor >= 40 {
+		return cmp.Or(p.Mode, NFTables)
+	}
+	return cmp.Or(p.Mode, IPTables)
+}
+
 // reservedFieldFlags lists the fields that the test environment (the tier) controls. Each value is the flag that a user can pass instead, or "".
 var reservedFieldFlags = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",

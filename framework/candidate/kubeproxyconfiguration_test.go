@@ -25,3 +25,11 @@ func TestChangesOfKubeProxyAreThoseThatAUserMayMake(t *testing.T) {
 		t.Errorf("a file with a head: %v, %v", changes, err)
 	}
 }
+
+func TestTheDefaultModeDependsOnTheVersion(t *testing.T) {
+	for _, c := range [][3]string{{"", "v1.39.4", IPTables}, {"", "", IPTables}, {"", "v1.40.0-eksbuild.1", NFTables}, {IPTables, "v1.40.0", IPTables}} {
+		if got := (&KubeProxyConfiguration{Mode: c[0]}).ModeOf(c[1]); got != c[2] {
+			t.Errorf("mode %q in %q: %s, want %s", c[0], c[1], got, c[2])
+		}
+	}
+}

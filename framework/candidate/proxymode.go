@@ -13,7 +13,7 @@ const (
 	IPTables = "iptables"
 	NFTables = "nftables"
 	IPVS     = "ipvs"
-	// DefaultProxyMode is the mode that kube-proxy uses if its configuration names none.
+	// DefaultProxyMode is the mode in which the suite runs kube-proxy unless it is asked for another.
 	DefaultProxyMode = IPTables
 )
 

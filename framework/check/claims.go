@@ -329,7 +329,7 @@ func (n *Network) declaresHairpinFor(a netip.Addr) bool {
 // does not serve such clients or the cluster forbids them. The result is then a client pod on the same node, which the check may already be using.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
-	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) {
+	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) && !hostAccessIsMissing() {
 		return client
 	}
 	n.mu.Lock()

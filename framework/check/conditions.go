@@ -18,6 +18,18 @@ func (d *Declaration) Ranges() (fixedCIDRs bool, nodePorts string) {
 	return len(d.ServiceCIDRs) > 0 && (d.fixedRange || d.dualStack), d.nodePorts
 }
 
+// missingCapabilities returns what check d needs and the implementation lacks. A claim can stand in for being kube-proxy.
+func (s *Setup) missingCapabilities(what *candidate.Description, d *Declaration) []spec.Capability {
+	return slices.DeleteFunc(slices.Clone(d.needs), func(n spec.Capability) bool {
+		return what.Has(n) || n == spec.KubeProxy && d.alsoIfClaimed() != "" && (s.claim().Names(d.alsoIfClaimed()) || s.claim().Names(spec.ProfileProxy))
+	})
+}
+
+// alsoIfClaimed returns spec.Requirement.AlsoIfClaimed of the check's main requirement.
+func (d *Declaration) alsoIfClaimed() spec.Profile {
+	return spec.Default().Get(d.Requirements[0]).AlsoIfClaimed
+}
+
 // NotApplicableWithout reports whether lacking a capability makes a check not applicable, as opposed to not tested.
 func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {
 	_, obtainable := adviceByCapability[c]

@@ -38,8 +38,9 @@ type Case struct {
 	Aside bool
 	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
 	Unconnected bool
-	// ToExternalIP says that To is in spec.externalIPs. It is needed only if the Service was written without Expose or Change.
-	ToExternalIP bool
+	// ToExternalIP says that To is in spec.externalIPs, and ToLoadBalancerIP that the check put it in status.loadBalancer. They are
+	// needed only if the Service was written without Expose, Change or ChangeStatus.
+	ToExternalIP, ToLoadBalancerIP bool
 	// If none of the Essential cases can run, the requirement is not tested. Decides, if set, is the requirement that the case tests instead of the check's.
 	Essential bool
 	Decides   spec.ID
@@ -91,7 +92,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	}
 	pathBroken := false
 	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, n.earlyStopPredicate(ctx, what, within, s.cases, &pathBroken))
-	if pathBroken || n.failedOnUnservedPath(ctx, s.cases, outcomes) {
+	if pathBroken || n.leaveOutUnserved(ctx, what, waited, &s, &failed, &outcomes) {
 		return n.ExpectWithin(ctx, what, within, cases...)
 	}
 	within, relapses := waited.Limit, waited.Relapses

@@ -665,6 +665,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 
 var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 	declareCheck("that never holds is a violation", func(ctx context.Context, net *Network) {
+		setup.unserved.Store(hostPath, false) // the host network is known to reach other Services
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 		net.Expect(ctx, "the Service is created",
 			Case{From: Host("node-0"), To: netip.AddrPortFrom(pod.Addresses[0], BackendPort), Want: AnsweredBy(pod)},

@@ -95,7 +95,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 		}
 	}
 	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, onlyKnown)
-	if n.failedOnUnservedPath(ctx, s.cases, outcomes) {
+	if n.leaveOutUnserved(ctx, what, waited, &s, &failed, &outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
 	if failed != nil {

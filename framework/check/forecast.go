@@ -35,7 +35,7 @@ func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) Out
 	if slices.ContainsFunc(d.claiming, func(feature string) bool { return !s.claims(feature) }) {
 		return Outcome{State: verdict.Inapplicable}
 	}
-	o, _ := missingCapabilityOutcome(what, d)
+	o, _ := s.missingCapabilityOutcome(what, d)
 	switch provider := what.Declarations[spec.LoadBalancers]; {
 	case o.State != verdict.Held:
 	case d.disruptive != "" && inUse(what):

@@ -135,7 +135,7 @@ func (d *Declaration) Runnable(what *candidate.Description) bool { return setup.
 func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 	reason, _ := s.inapplicable(what, d)
 	return reason == "" && !d.needsUnknownVersion(what) && (!d.Slow || s.Slow) && !s.omitsAdvisory(d) && (d.disruptive == "" || !inUse(what)) &&
-		!slices.ContainsFunc(d.needs, func(n spec.Capability) bool { return !what.Has(n) })
+		len(s.missingCapabilities(what, d)) == 0
 }
 
 const versionUnknown, byKnownVersion = "it depends on the Kubernetes version, which is unknown", "an API server that reports its version"
@@ -147,8 +147,8 @@ func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
 
 // missingCapabilityOutcome returns the outcome of check d if the implementation lacks a capability that d needs, and the missing capability.
 // The state verdict.Held (passed) means that d can run: nothing is missing, and d does not depend on an unknown Kubernetes version.
-func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
-	missing := slices.DeleteFunc(slices.Clone(d.needs), what.Has)
+func (s *Setup) missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
+	missing := s.missingCapabilities(what, d)
 	if len(missing) == 0 && d.needsUnknownVersion(what) {
 		return Outcome{State: verdict.LeftOut, Evidence: versionUnknown, TestedBy: byKnownVersion}, ""
 	}
@@ -168,6 +168,9 @@ func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outc
 	inapplicable := slices.IndexFunc(missing, func(n spec.Capability) bool { return NotApplicableWithout(what, n) })
 	n = missing[max(0, inapplicable)]
 	reason := fmt.Sprintf("%s does not offer the capability %s", what.Implementation, n)
+	if name := d.alsoIfClaimed(); n == spec.KubeProxy && name != "" {
+		reason = fmt.Sprintf("it applies only to kube-proxy, and to a proxy whose claim names %s", name)
+	}
 	if inapplicable >= 0 {
 		return Outcome{State: verdict.Inapplicable, Reason: verdict.NoCapability, Evidence: reason}, n
 	}
@@ -177,7 +180,7 @@ func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outc
 // needed ends the check if the candidate (the implementation under test) lacks a capability that declaration d requires.
 func needed(what *candidate.Description, d *Declaration) {
 	ginkgo.GinkgoHelper()
-	switch o, missing := missingCapabilityOutcome(what, d); o.State {
+	switch o, missing := setup.missingCapabilityOutcome(what, d); o.State {
 	case verdict.Inconclusive:
 		current.reason = o.Reason
 		Abort("%s", o.Evidence)

@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -12,19 +13,29 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// Kubernetes does not promise that a node intercepts traffic from its own pods and processes to an external IP. An implementation that
-// ignores such traffic even for a plain Service fails one SHOULD requirement, and all other assertions skip that path. If the traffic
-// is intercepted, every requirement applies to it, because the documentation says how a node routes the traffic that it accepts.
+// Kubernetes does not promise that a node intercepts traffic from its own pods and processes to an external IP. Nor does it promise
+// that for a load balancer IP, except of kube-proxy, and no load balancer stands behind the addresses that checks assign. So a missing
+// answer on these paths never fails a MUST, whether the proxy serves them for no Service or only for some. An answer from the wrong
+// endpoint does, because the documentation says how a node routes the traffic that it accepts.
 
-// optionalPaths maps each path that an implementation need not serve to the SHOULD requirement that covers it, for any protocol.
+// optionalPaths maps each path to an external IP that an implementation need not serve to the SHOULD requirement that covers it, for any protocol.
 var optionalPaths = map[trafficPath]spec.ID{
 	{client: "pod", destinationKind: spec.FeatureExternalIPs}:  spec.ProxyExternalIPFromPod,
 	{client: "host", destinationKind: spec.FeatureExternalIPs}: spec.ProxyExternalIPFromNode,
 }
 
-var unservedPathOmission = Omission{Reason: "the implementation does not serve external IPs to clients inside the cluster", TestedBy: ByOutside}
+// unservedPathOmissions has the reason for leaving out an optional path, by its kind of destination.
+var unservedPathOmissions = map[string]*Omission{
+	spec.FeatureExternalIPs: {Reason: "the implementation does not serve external IPs to clients inside the cluster", TestedBy: ByOutside, code: verdict.NeedsLoadBalancer},
+	spec.FeatureLoadBalancer: {
+		Path: "clients inside the cluster to load balancer IPs", Reason: "the proxy may send such traffic to the load balancer, and none stands behind the IPs that checks assign",
+		TestedBy: "a claim that names the profile kube-proxy", code: verdict.NeedsLoadBalancer,
+	},
+}
 
 // optionalPath returns the path of case c, and whether c may be skipped if the implementation does not serve that path.
 func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
@@ -32,45 +43,117 @@ func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 	p.isNonFirstPort = false
 	if c.ToExternalIP {
 		p.destinationKind = spec.FeatureExternalIPs
+	} else if c.ToLoadBalancerIP {
+		p.destinationKind = spec.FeatureLoadBalancer
 	}
-	id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]
-	// An external IP that is a node's own address is never optional: traffic to it arrives at that node, so the MUST requirement applies.
-	return p, optional && current != nil && id != c.Decides && !slices.Contains(current.requirementsUnderTest(), id) && !n.isNodeAddress(c.To.Addr())
+	// An address of a node or a pod is never optional, because traffic to it arrives there.
+	if current == nil || p.client == "external" || n.isNodeAddress(c.To.Addr()) || n.isPodAddress(c.To) {
+		return p, false
+	}
+	if p.destinationKind == spec.FeatureLoadBalancer {
+		return p, !n.description.Has(spec.KubeProxy) && !ClaimsByName(spec.ProfileProxy)
+	}
+	id := p.optionalRequirement()
+	return p, id != "" && id != c.Decides && !slices.Contains(current.requirementsUnderTest(), id)
 }
 
-func (n *Network) isOnUnservedPath(c *Case) bool {
+func (p trafficPath) optionalRequirement() spec.ID {
+	return optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]
+}
+
+// unservedPathOmission returns why case c is left out if it is on an optional path that has not answered, and otherwise nil.
+func (n *Network) unservedPathOmission(c *Case) *Omission {
+	if current != nil && hostAccessIsMissing() && n.needsHostAccess(c) && !slices.Contains(current.requirementsUnderTest(), spec.ProxyHostAccessDeclared) {
+		return &noHostAccessOmission
+	}
 	p, optional := n.optionalPath(c)
-	if optional {
-		_, optional = setup.unserved.Load(p)
+	if !optional {
+		return nil
 	}
-	return optional
+	_, never := setup.unserved.Load(p)
+	if _, inThisCheck := n.partlyServedPaths.Load(p); !never && !inThisCheck {
+		return nil
+	}
+	why := unservedPathOmissions[p.destinationKind]
+	if why.Path != "" {
+		recordOmission(*why)
+	}
+	return why
 }
 
-// failedOnUnservedPath reports whether a case failed because its path is optional and the implementation does not serve it. The caller
-// then restarts the assertion, which skips that path. A path that has already worked in this check is never marked as unserved.
-func (n *Network) failedOnUnservedPath(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) bool {
+// leaveOutUnserved handles the cases of s that got no answer on an optional path. It returns true if nothing else failed; the caller then
+// repeats the assertion, which skips that path. Otherwise it removes those cases from s, failed and outcomes, which have the same order.
+func (n *Network) leaveOutUnserved(ctx context.Context, what string, waited wait.Result, s *caseSelection, failed *[]Case, outcomes *[][]candidate.Outcome) (repeat bool) {
 	ginkgo.GinkgoHelper()
-	var failed []Case
-	for i := range outcomes {
-		if p, optional := n.optionalPath(&cases[i]); optional {
-			switch met, answered := cases[i].Want.Met(outcomes[i]), slices.ContainsFunc(outcomes[i], isAnsweredByPod); {
-			case met && answered:
-				n.triedOptionalPaths.Store(p, true)
-			case !met && !answered:
-				failed = append(failed, cases[i])
+	var unmet, unserved []int
+	for i, seen := range *outcomes {
+		c := &s.cases[i]
+		p, optional := n.optionalPath(c)
+		if *failed != nil && !(*failed)[i].Want.Met(seen) {
+			unmet = append(unmet, i)
+		} else if optional && slices.ContainsFunc(seen, isAnsweredByPod) {
+			n.triedOptionalPaths.Store(p, true) // a path that has worked in this check needs no trial
+		}
+	}
+	if n.failedWithoutHostAccess(ctx, s.cases, *outcomes, unmet) {
+		return true
+	}
+	for _, i := range unmet {
+		c, seen := &(*failed)[i], (*outcomes)[i]
+		p, optional := n.optionalPath(c)
+		if !optional || allOutcomesMatch(seen, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }) {
+			continue
+		}
+		if !slices.ContainsFunc(seen, isAnsweredByPod) {
+			if _, tried := n.triedOptionalPaths.LoadOrStore(p, true); !tried {
+				n.tryOptionalPaths(ctx, p)
 			}
 		}
-	}
-	for _, c := range failed {
-		p, _ := n.optionalPath(&c)
-		if _, tried := n.triedOptionalPaths.LoadOrStore(p, true); !tried {
-			n.tryOptionalPaths(ctx, p)
+		// A failure that is no MUST keeps its requirement, unless a load balancer might have answered. Generated checks,
+		// which set ToExternalIP, find out the requirement only later.
+		mayKeep := p.optionalRequirement() != "" && !c.ToExternalIP &&
+			!slices.ContainsFunc(requirementsBlamedFor(c), func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
+		if _, never := setup.unserved.Load(p); never || !c.Want.Silent && !mayKeep {
+			unserved = append(unserved, i)
 		}
 	}
-	return slices.ContainsFunc(failed, func(c Case) bool { return n.isOnUnservedPath(&c) })
+	if len(unserved) == 0 {
+		return false
+	}
+	if len(unserved) == len(unmet) {
+		n.PodsLive(ctx)
+		for _, i := range unserved {
+			n.notePartlyServed(what, waited, (*failed)[i:i+1], (*outcomes)[i:i+1])
+		}
+		return true
+	}
+	kept := slices.DeleteFunc(indexesUpTo(len(s.cases)), func(i int) bool { return slices.Contains(unserved, i) })
+	s.cases, s.originalIndexes = elementsAt(s.cases, kept), elementsAt(s.originalIndexes, kept)
+	*failed, *outcomes = elementsAt(*failed, kept), elementsAt(*outcomes, kept)
+	return false
 }
 
-// tryOptionalPaths tests the failed path with a plain Service, along with the other optional paths that are still untried. Client and
+// notePartlyServed reports one unanswered case on an optional path, and leaves that path out for the rest of the check. It does
+// nothing if the path is already left out.
+func (n *Network) notePartlyServed(what string, waited wait.Result, one []Case, outcomes [][]candidate.Outcome) {
+	ginkgo.GinkgoHelper()
+	if n.unservedPathOmission(&one[0]) != nil {
+		return
+	}
+	p, _ := n.optionalPath(&one[0])
+	n.partlyServedPaths.Store(p, true)
+	table, lines, recorded := n.describeCases(what, waited.Limit, waited.Relapses, one, outcomes)
+	if id := p.optionalRequirement(); id != "" {
+		if n.isBackend(one[0].From.Pod) {
+			id = spec.ProxyHairpinDeclared
+		}
+		recordFailureAndContinue(Finding{Requirement: id, Message: table, Uses: n.featuresOfCase(&one[0]), cases: lines, Observations: recorded, Context: n.trafficContext(recorded)})
+	} else {
+		Record("optional path", "%s", table)
+	}
+}
+
+// tryOptionalPaths tests the failed path with a plain Service, along with the untried paths to the same kind of address. Client and
 // backend share a node, and the client must reach the cluster IP, so that no other bug is mistaken for an unserved path.
 func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	ginkgo.GinkgoHelper()
@@ -91,18 +174,27 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 		pod.Ports = append(pod.Ports, candidate.PodPort{Name: port.Name, Protocol: port.Protocol, Number: BackendPort})
 	}
 	pod = n.Start(ctx, pod)
-	svc.Spec.ExternalIPs = []string{to.Addr().String()}
+	external := failed.destinationKind == spec.FeatureExternalIPs
+	if external {
+		svc.Spec.ExternalIPs = []string{to.Addr().String()}
+	} else {
+		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
+		svc.Spec.AllocateLoadBalancerNodePorts = new(isClaimed(spec.FeatureNodePort))
+	}
 	svc = n.createAsIs(ctx, svc)
+	if !external {
+		n.patch(ctx, n.Path(svc.Name)+"/status", fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, to.Addr()))
+	}
 	n.CreateSlice(ctx, n.Slice(svc, pod))
 
 	var controls, trials []Case
 	for _, from := range []candidate.Client{n.ClientPod(ctx, pod.Node), Host(pod.Node)} {
 		for _, port := range svc.Spec.Ports {
-			c := Case{Aside: true, From: from, To: to, ToExternalIP: true, Protocol: port.Protocol, Want: AnsweredBy(pod)}
+			c := Case{Aside: true, From: from, To: to, ToExternalIP: external, ToLoadBalancerIP: !external, Protocol: port.Protocol, Want: AnsweredBy(pod)}
 			p, _ := n.optionalPath(&c)
 			if _, tried := n.triedOptionalPaths.LoadOrStore(p, true); (p == failed || !tried) && n.unclaimedPrerequisite(&c) == "" {
 				trials = append(trials, c)
-				c.To, c.ToExternalIP = ServiceAddress(svc, port.Port), false
+				c.To, c.ToExternalIP, c.ToLoadBalancerIP = ServiceAddress(svc, port.Port), false, false
 				controls = append(controls, c)
 			}
 		}
@@ -114,7 +206,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	for i := range trials {
 		if p, _ := n.optionalPath(&trials[i]); controls[i].Want.Met(reached[i]) && !slices.ContainsFunc(seen[i], isAnsweredByPod) {
 			setup.unserved.Store(p, true)
-			Record("optional path", "a %s does not reach the external IP of a plain Service over %s", p.client, p.protocol)
+			Record("optional path", "a %s does not reach a plain Service through %s over %s", p.client, p.destinationKind, p.protocol)
 		}
 	}
 	n.doWithRetries(ctx, http.MethodDelete, n.Path(svc.Name), "", nil)

@@ -93,8 +93,8 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 		left.unclaimed = n.unclaimedPrerequisite(&c)
 		if left.unclaimed == "" {
 			c.From, left.missing = n.clientFor(c.From, c.To)
-			if n.isOnUnservedPath(&c) {
-				left.missing = &unservedPathOmission
+			if why := n.unservedPathOmission(&c); why != nil {
+				left.missing = why
 			} else if slices.Contains(n.featuresOfCase(&c), spec.FeatureLoadBalancer) && Restricted(candidate.OverwrittenStatus) {
 				left.missing = new(omissionForRestriction(candidate.OverwrittenStatus))
 			}
@@ -192,8 +192,8 @@ func (n *Network) recordLeftOut(s *caseSelection) {
 	if unclaimed, count := summarizeUnclaimed(s.omitted); count > 0 {
 		Record("skipped", "%d of %d cases, because they require %s", count, len(s.cases)+len(s.omitted), joinTruncated(unclaimed, len(unclaimed)))
 	}
-	if slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.missing == &unservedPathOmission }) {
-		Record("skipped", "some cases, because %s", unservedPathOmission.Reason)
+	if why := unservedPathOmissions[spec.FeatureExternalIPs]; slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.missing == why }) {
+		Record("skipped", "some cases, because %s", why.Reason)
 	}
 	for _, essential := range n.essentialCaseGroups(s) {
 		lost := slices.DeleteFunc(slices.Clone(s.omitted), func(l omittedCase) bool { return !essential(l.Case) })

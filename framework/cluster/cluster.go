@@ -321,7 +321,7 @@ func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, err
 		c.otherProxy = "its configuration cannot be read"
 		return nil, err
 	}
-	name := cmp.Or(configuration.Mode, candidate.DefaultProxyMode)
+	name := configuration.ModeOf(kubeProxyVersion(running))
 	mode := candidate.ProxyModeCapability(name)
 	if mode == "" {
 		return nil, nil

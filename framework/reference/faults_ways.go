@@ -31,6 +31,8 @@ var pathFaults = []faultEdit{
 		spec.ProxyNodePortReachable), blockPathsIf(func(p *trafficPath) bool {
 		return p.fromPod() && p.isOnEndpointNode() && p.kind == proxy.NodePort && p.entryNode != p.from.entryNode
 	})},
+	{rulebook.Fault("host-not-served", "Processes in the host network reach no Service, although they are declared to.",
+		spec.ProxyHostAccessDeclared), blockPathsIf((*trafficPath).fromHost)},
 	{rulebook.Fault("host-own-cluster-ip", "A node cannot reach a local endpoint through the cluster IP.",
 		spec.ProxyClusterIPReachable), blockPathsIf(func(p *trafficPath) bool { return p.fromHost() && p.isOnEndpointNode() && p.kind == proxy.ClusterIP })},
 	{rulebook.Fault("outside-far-backend", "Through an external IP or load balancer IP, external clients can reach only endpoints on the receiving node.",
@@ -48,7 +50,7 @@ var pathFaults = []faultEdit{
 		return p.hasLocalExternalPolicy && p.fromHost() && p.isOnEndpointNode() && p.kind == proxy.LoadBalancer
 	})},
 	{rulebook.Fault("local-pod-external-ip", "With externalTrafficPolicy Local, Pods cannot reach external IPs.",
-		spec.ProxyExternalLocalFromCluster), blockPathsIf(func(p *trafficPath) bool {
+		spec.ProxyExternalIPFromPod), blockPathsIf(func(p *trafficPath) bool {
 		return p.hasLocalExternalPolicy && p.fromPod() && p.kind == proxy.ExternalIP
 	})},
 	{rulebook.Fault("local-host-far", "With externalTrafficPolicy Local, a node can reach only local endpoints through external IPs and load balancer IPs.",

@@ -59,6 +59,10 @@ var (
 	})
 )
 
+var anotherProxyVariant = variant.Register(variant.Variant{
+	Name: "another-proxy", Description: "The proxy is not kube-proxy, so what only kube-proxy is documented to do needs a claim.", Like: "Calico's eBPF data plane and Cilium", ChangesRules: true,
+})
+
 var wholeSecondAffinityVariant = variant.Register(variant.Variant{
 	Name: "affinity-whole-seconds", Description: "The session affinity timer counts whole seconds, so a session may end a second early.", Like: "Cilium",
 })

@@ -100,6 +100,11 @@ func New(options Options) (*Reference, error) {
 	if slices.ContainsFunc([]*variant.Variant{roundRobin, connectTime}, options.Variants.Has) { // which these modes do not do
 		r.capabilities = slices.DeleteFunc(r.capabilities, func(c spec.Capability) bool { return c == spec.IPTablesMode || c == spec.NFTablesMode })
 	}
+	if options.Variants.Has(anotherProxyVariant) {
+		r.capabilities = slices.DeleteFunc(r.capabilities, func(c spec.Capability) bool {
+			return slices.Contains([]spec.Capability{spec.KubeProxy, spec.IPTablesMode, spec.NFTablesMode, spec.IPVS, spec.ProxyMetrics}, c)
+		})
+	}
 	return r, nil
 }
 

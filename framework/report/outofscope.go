@@ -53,6 +53,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	case c.Verdict != check.NotJudged:
 	case slices.Contains(d.Needs, spec.SCTP) && description.Has(spec.DataPlane) && !description.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
 		return SCTPTraffic
+	case r.hasReason(c, verdict.NeedsLoadBalancer) && slices.Contains([]spec.ID{spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster}, c.Requirements[0]) && !description.Has(spec.KubeProxy):
+		return OptionalFeature // the proxy leaves traffic from inside the cluster to the load balancer
 	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.coveredByOtherChecks(d):
 		return MoreDepth
 	}

@@ -192,6 +192,9 @@ func (c *Catalogue) problems(r *Requirement) (ps []error) {
 			bad("unknown capability %q", n)
 		}
 	}
+	if r.AlsoIfClaimed != "" && !slices.Contains(r.Needs, KubeProxy) {
+		bad("alsoIfClaimed has no effect unless needs has %s", KubeProxy)
+	}
 	for _, d := range r.Deviations {
 		if d.Class != "" && !slices.Contains(DeviationClasses, d.Class) {
 			bad("unknown deviation class %q; valid classes: %v", d.Class, DeviationClasses)

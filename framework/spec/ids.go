@@ -504,12 +504,14 @@ const (
 	// proxy-affinity.yaml
 
 	ProxyAffinityClientIP           ID = "proxy-affinity-client-ip"
+	ProxyAffinityScopeDeclared      ID = "proxy-affinity-scope-declared"
 	ProxyAffinityClientsIndependent ID = "proxy-affinity-clients-independent"
 	ProxyAffinityNone               ID = "proxy-affinity-none"
 	ProxyAffinityBackendLost        ID = "proxy-affinity-backend-lost"
 	ProxyAffinityBackendAdded       ID = "proxy-affinity-backend-added"
 	ProxyAffinityFirstPacket        ID = "proxy-affinity-first-packet"
 	ProxyAffinityTimeout            ID = "proxy-affinity-timeout"
+	ProxyAffinityTimerDeclared      ID = "proxy-affinity-timer-declared"
 	ProxyAffinityTimeoutDefault     ID = "proxy-affinity-timeout-default"
 	ProxyAffinityTimeoutWindows     ID = "proxy-affinity-timeout-windows"
 
@@ -704,6 +706,7 @@ const (
 	ProxyNodePortFromCluster              ID = "proxy-nodeport-from-cluster"
 	ProxyPoliciesIndependent              ID = "proxy-policies-independent"
 	ProxyHealthCheckLocalEndpoints        ID = "proxy-health-check-local-endpoints"
+	ProxyHealthCheckPortRetried           ID = "proxy-health-check-port-retried"
 	ProxyHealthCheckPortCloses            ID = "proxy-health-check-port-closes"
 	ProxyHealthCheckPortFollows           ID = "proxy-health-check-port-follows"
 	ProxyHealthCheckNodePortAddresses     ID = "proxy-health-check-node-port-addresses"
@@ -782,7 +785,9 @@ const (
 	ProxyClientAddressKept         ID = "proxy-client-address-kept"
 	ProxyHairpin                   ID = "proxy-hairpin"
 	ProxyHairpinDeclared           ID = "proxy-hairpin-declared"
+	ProxyHostAccessDeclared        ID = "proxy-host-access-declared"
 	ProxyNoEndpointsRefused        ID = "proxy-no-endpoints-refused"
+	ProxyRejectOrDropDeclared      ID = "proxy-reject-or-drop-declared"
 	ProxyServiceProxyName          ID = "proxy-service-proxy-name"
 	ProxyHeadlessLabel             ID = "proxy-headless-label"
 	ProxyHeadlessSliceIgnored      ID = "proxy-headless-slice-ignored"

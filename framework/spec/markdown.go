@@ -18,7 +18,7 @@ func (c *Catalogue) Markdown(checked func(ID) []string) string {
 
 Every testable statement of the documents below, in our own words, as a requirement with a stable ID. MUST, SHOULD and
 MAY are read from the wording of the document; INFO is background that no check decides. A MUST names the passage that
-promises it, or says what it is inferred from. A requirement without a check says why.
+promises it, or says what it is inferred from, and never cites a draft. A requirement without a check says why.
 
 A *deviation* is a place where a published implementation is documented or was observed to differ. Its class is *bug*
 (it breaks documented behavior), *intended* (a deliberate choice or a known trade-off) or *undocumented* (no document
@@ -142,6 +142,12 @@ func (c *Catalogue) writeRequirement(b *strings.Builder, r *Requirement, checks 
 		}
 		item("Needs", strings.Join(needs, ", "))
 	}
+	if r.AlsoIfClaimed != "" {
+		item("Applies to another proxy that claims", string(r.AlsoIfClaimed))
+	}
+	if t := r.FutureConformance; t != nil {
+		item("Announced for Kubernetes conformance", t.Release+": "+escape(t.Test))
+	}
 	for _, check := range checks {
 		item("Check", "`"+check+"`")
 	}
@@ -180,7 +186,7 @@ func (c *Catalogue) sourceLink(source string) string {
 	for _, d := range c.Documents {
 		switch {
 		case d.ID != id:
-		case anchored.MatchString(place):
+		case anchored.MatchString(place) && !d.Draft:
 			return fmt.Sprintf("[%s](%s#%s)", source, d.URL, place)
 		default:
 			return strings.TrimSpace(fmt.Sprintf("[%s](%s) %s", id, d.URL, escape(place)))

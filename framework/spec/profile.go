@@ -95,7 +95,7 @@ func (r *Requirement) profile() Profile {
 		return p
 	case IsOptional(r.Feature):
 		return Profile(r.Feature)
-	case r.Basis == OnDocument:
+	case r.Basis == OnDocument && r.AlsoIfClaimed == "":
 		return ProfileCore
 	case r.Area == Proxy:
 		return ProfileProxy

@@ -6,20 +6,26 @@ import (
 	"testing"
 )
 
-func TestEveryMustRestsOnADocument(t *testing.T) {
-	isDocument := func(source string) bool {
-		document, _, _ := strings.Cut(source, "#")
-		return document != "upstream"
+func TestEveryMustRestsOnAnAdoptedDocument(t *testing.T) {
+	if err := Default().CheckPromises(); err != nil {
+		t.Error(err)
 	}
-	for _, r := range Default().Requirements {
-		switch {
-		case r.Level != Must:
-		case (r.PromisedBy == "") == (r.InferredFrom == ""):
-			t.Errorf("%s: a MUST needs exactly one of promisedBy and inferredFrom", r.ID)
-		case r.PromisedBy != "" && !slices.Contains(r.Sources, r.PromisedBy):
-			t.Errorf("%s: promisedBy %s is not one of its sources", r.ID, r.PromisedBy)
-		case !isDocument(r.PromisedBy) || !slices.ContainsFunc(r.Sources, isDocument):
-			t.Errorf("%s: the source of Kubernetes promises nothing; cite a document or lower the level", r.ID)
+	const draft, api = "service-proxy#cluster-ips", "service-v1#spec.type"
+	for want, r := range map[string]Requirement{
+		"cannot rest on a draft": {Sources: []string{draft}, PromisedBy: draft},
+		"lower the level":        {Sources: []string{api, draft}, InferredFrom: "The draft says so."},
+		"exactly one of":         {Sources: []string{api}},
+		"not one of its sources": {Sources: []string{api}, PromisedBy: "virtual-ips#overview"},
+		"promises nothing":       {Sources: []string{api, "upstream#a.go"}, PromisedBy: "upstream#a.go"},
+	} {
+		r.Level = Must
+		c := Catalogue{Documents: Default().Documents, Requirements: []Requirement{r}}
+		if err := c.CheckPromises(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: %v, want an error with %q", r.Sources, err, want)
+		}
+		c.Requirements[0].Level = Should
+		if err := c.CheckPromises(); err != nil {
+			t.Errorf("as a SHOULD: %v", err)
 		}
 	}
 }

@@ -159,6 +159,11 @@ type Requirement struct {
 	LevelReason string `json:"levelReason,omitempty"`
 	// Feature groups requirements that an implementation claims together, for example "ClusterIPAllocation".
 	Feature string `json:"feature"`
+	// AlsoIfClaimed is set on what only kube-proxy is documented to do, and another proxy could do too. The requirement needs the
+	// capability KubeProxy, unless the claim names this feature or profile, or ProfileProxy.
+	AlsoIfClaimed Profile `json:"alsoIfClaimed,omitempty"`
+	// FutureConformance is set if Kubernetes has announced a conformance test of the same behavior.
+	FutureConformance *AnnouncedTest `json:"futureConformance,omitempty"`
 	// Basis is what the demand rests on: the strongest basis among its sources. It is not written in the catalogue.
 	Basis Basis `json:"basis,omitempty"`
 	// Profile is what a candidate claims that is judged by the requirement. It is not written in the catalogue, see Catalogue.Profiles.
@@ -183,6 +188,13 @@ type Requirement struct {
 	Deviations []Deviation `json:"deviations,omitempty"`
 }
 
+// AnnouncedTest is an entry of test/conformance/testdata/future-conformance.yaml in Kubernetes.
+type AnnouncedTest struct {
+	// Test is its testname, and Release the first release of Kubernetes that is to require it.
+	Test    string `json:"test"`
+	Release string `json:"release"`
+}
+
 // Document is one of the documents that the specification is compiled from.
 type Document struct {
 	ID    string `json:"id"`
@@ -190,6 +202,8 @@ type Document struct {
 	URL   string `json:"url"`
 	// Basis is what a demand rests on that has this source.
 	Basis Basis `json:"basis"`
+	// Draft is set if Kubernetes has not adopted the document. No MUST may cite it.
+	Draft bool `json:"draft,omitempty"`
 	// AsOf is the release of Kubernetes, or the date or version of the document, that it was read at.
 	AsOf string `json:"asOf"`
 }

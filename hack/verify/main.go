@@ -110,6 +110,9 @@ func findInconsistencies(stable spec.CheckNames) (problems []error) {
 	if err := spec.UnusedCheckAliases(allCheckNames()); err != nil {
 		problems = append(problems, err)
 	}
+	if err := spec.Default().CheckPromises(); err != nil {
+		problems = append(problems, err)
+	}
 	names := map[string]string{}
 	for _, d := range check.All() {
 		if first, ok := names[d.Name]; ok {

@@ -150,6 +150,12 @@ func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 		needs = append(needs, string(n))
 	}
 	field("explain-needs", strings.Join(needs, ", "))
+	if r.AlsoIfClaimed != "" {
+		field("explain-claim", words.In(language, "explain-claim-text")+" "+string(r.AlsoIfClaimed))
+	}
+	if t := r.FutureConformance; t != nil {
+		field("explain-announced", fmt.Sprintf("%s %s (%s)", words.In(language, "explain-announced-text"), t.Release, t.Test))
+	}
 	for _, d := range runner.ChecksByRequirement()[r.ID] {
 		on := ""
 		if len(d.ServiceCIDRs) > 0 {

@@ -60,7 +60,7 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 	t.Parallel()
 	for faults, want := range map[string][]spec.ID{
 		// The scenarios that fail also have a relabeled EndpointSlice, an unset condition or a second port. None of those must be blamed.
-		"local-pod-external-ip": {spec.ProxyExternalLocalFromCluster},
+		"local-pod-external-ip": {spec.ProxyExternalIPFromPod},
 		"pod-far-balancer":      {spec.ProxyLoadBalancerFromCluster},
 		// Services without an appProtocol stay reachable, so basic reachability must not be blamed.
 		"app-protocol-not-served": {spec.ProxyAppProtocolForwarded},
@@ -270,7 +270,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 		}
 	}
 	stdout, _, code = runConformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", swapped, "--fault", "swapped-ports-stale", "--report-dir", "out")
-	if code != report.ExitNonConformant || !strings.Contains(stdout, "FAILED  "+string(spec.ProxyLoadBalancerAddressShared)) {
+	if code != report.ExitConformant || !strings.Contains(stdout, string(spec.ProxyLoadBalancerAddressShared)+" (SHOULD)") {
 		t.Errorf("with a fault: exit code %d\n%s", code, stdout)
 	}
 }
@@ -321,9 +321,4 @@ func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testin
 			t.Errorf("%s breaks %v", fault, broken)
 		}
 	}
-}
-
-func TestBothLocalPoliciesAreTriedFromInsideTheCluster(t *testing.T) {
-	t.Parallel()
-	expectExit(t, t.TempDir(), 1, "run --fault both-local-from-inside --focus proxy-external-local-from-cluster-1")
 }

@@ -25,8 +25,8 @@ func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 		{"pod-external-ips,third-external-ip-unserved", generated, []spec.ID{spec.ProxyExternalIPReachable}},
 		// The check fails before it tests the two SHOULD requirements for pod and node clients, so those are inconclusive.
 		{"pod-external-ips,far-external-ip", reachable, []spec.ID{node, pod, spec.ProxyExternalIPReachable}},
-		// Pods can reach the external IP of an ordinary Service here, so they must also reach it with externalTrafficPolicy Local.
-		{"host-external-ips,local-pod-external-ip", "proxy-external-local-from-cluster: *", []spec.ID{spec.ProxyExternalLocalFromCluster}},
+		// Pods reach the external IP of an ordinary Service here, but not with externalTrafficPolicy Local.
+		{"host-external-ips,local-pod-external-ip", "proxy-external-local-from-cluster: *", []spec.ID{pod}},
 	}) {
 		r, _ := runOnReference(t, "--parallel", "1", "--fault", c.faults, "--focus", c.focus)
 		var got []spec.ID

@@ -230,7 +230,6 @@ func (run *rowRun) expectedResult(p *steps.Probe, from candidate.Client) check.W
 		steps.KindNoAnswer: func(...candidate.Pod) check.Want { return kit.TurnedAway() },
 		steps.KindRefused:  func(...candidate.Pod) check.Want { return check.ConnectionRefused() },
 		steps.KindDropped:  func(...candidate.Pod) check.Want { return check.Dropped() },
-		steps.KindDeclared: func(...candidate.Pod) check.Want { return run.net.NoEndpoints(run.net.Declared(p.Declaration)) },
 		steps.KindHealth:   func(...candidate.Pod) check.Want { return check.HTTPStatus(p.Status) },
 	}[p.Kind](pods...)
 	if !want.Silent && len(pods) > 0 && len(pods) < len(run.backendNumbers) { // only some backends may respond, so send enough requests to detect a wrong one

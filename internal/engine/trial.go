@@ -111,7 +111,7 @@ func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows
 			}
 			t.Case = check.Case{
 				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected,
-				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want,
+				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, ToLoadBalancerIP: p.To == scenario.ToIngress, Want: want,
 			}
 			trials = append(trials, t)
 		}

@@ -61,7 +61,7 @@ var affinityFaults = []faultEdit{
 		}
 	})},
 	{rulebook.Fault("affinity-for-whole-service", "Session affinity spans all ports of a Service, although it is declared to be per port.",
-		spec.ProxyAffinityClientIP), shareAffinityAcrossPorts},
+		spec.ProxyAffinityScopeDeclared), shareAffinityAcrossPorts},
 	{rulebook.Fault("affinity-lost-on-change", "Any change to the Service resets session affinity for all clients.",
 		spec.ProxyAffinityClientIP), changeSessionKey(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
 	{rulebook.Fault("affinity-lost-with-new-endpoints", "Adding an endpoint resets session affinity for all clients.",
@@ -110,7 +110,7 @@ var affinityFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("affinity-not-refreshed", "New connections do not reset the session affinity timer, although they are declared to.",
-		spec.ProxyAffinityTimeout), func(b *book) { renewSession.In(b).Off() }},
+		spec.ProxyAffinityTimerDeclared), func(b *book) { renewSession.In(b).Off() }},
 	{rulebook.Fault("affinity-never-expires", "Session affinity never expires.",
 		spec.ProxyAffinityTimeout), changeAffinityTimeout(func(time.Duration) time.Duration { return 1000 * time.Hour })},
 	{rulebook.Fault("affinity-timeout-in-minutes", "timeoutSeconds is interpreted as minutes.",

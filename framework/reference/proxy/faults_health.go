@@ -46,7 +46,7 @@ var healthCheckFaults = []faultEdit{
 	{rulebook.Fault("health-check-on-every-address", "Health check node ports are reachable on node IPs that nodePortAddresses excludes.",
 		spec.ProxyHealthCheckNodePortAddresses), func(b *book) { servesHealthCheckOn.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 	{rulebook.Fault("health-check-port-given-up", "A health check node port is never opened if a host process was temporarily using it.",
-		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
+		spec.ProxyHealthCheckPortRetried), func(b *book) {
 		type place struct {
 			node *Node
 			of   types.UID

@@ -42,7 +42,7 @@ var policyFaults = []faultEdit{
 		}
 	}},
 	{rulebook.Fault("both-local-from-inside", "If both traffic policies are Local, traffic from inside the cluster to external addresses reaches only local endpoints.",
-		spec.ProxyExternalLocalFromCluster), func(b *book) {
+		spec.ProxyInternalLocalFromCluster), func(b *book) {
 		for _, r := range []*rule.Rule[connectionPredicate]{isExternalPolicyLocal.In(b), isExternalTraffic.In(b)} {
 			r.Wrap(func(right connectionPredicate) connectionPredicate {
 				return func(c *connection) bool {
@@ -112,7 +112,7 @@ var policyFaults = []faultEdit{
 	{rulebook.Fault("external-local-falls-back", "externalTrafficPolicy Local falls back to other nodes.",
 		spec.ProxyExternalLocalDrops), overrideNoLocalEndpointsIf(targetsExternalAddress, useRemoteEndpoints)},
 	{rulebook.Fault("external-local-refused", "With externalTrafficPolicy Local, a node with no local endpoints rejects external traffic instead of dropping it.",
-		spec.ProxyExternalLocalSilent, spec.ProxyExternalLocalDrops),
+		spec.ProxyExternalLocalSilent, spec.ProxyRejectOrDropDeclared),
 		overrideNoLocalEndpointsIf(targetsExternalAddress, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
 	{rulebook.Fault("nodeless-endpoint-local-everywhere", "An endpoint without a nodeName is treated as local to every node.",
 		spec.ProxyEndpointWithoutNodeRemote), func(b *book) {

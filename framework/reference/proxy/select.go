@@ -66,7 +66,7 @@ var (
 
 	handleNoLocalEndpoints = rulebook.Rule(registry, "proxy-policy-local-drops", func(*connection, []*Endpoint) ([]*Endpoint, Answer) {
 		return nil, Drop
-	}, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalSilent)
+	}, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalSilent, spec.ProxyRejectOrDropDeclared)
 )
 
 // clusterPolicyEndpoints returns the endpoints for the Cluster policy: the ready ones, narrowed by hints. If none is ready, it

@@ -160,6 +160,9 @@ func (s skippedCheck) lacksCapability() bool {
 	if s.reasonArgs[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
 		return false
 	}
+	if q := spec.Default().Get(s.check.Requirements[0]); missing == spec.KubeProxy && q != nil && q.AlsoIfClaimed != "" && (s.claim.Names(q.AlsoIfClaimed) || s.claim.Names(spec.ProfileProxy)) {
+		return false
+	}
 	// On several clusters, the report lists their combined capabilities. So one cluster, such as one without nodes, may still have lacked this one.
 	if c.Has(missing) && len(s.cidrsByCheck[s.check.Name]) > 1 && slices.Contains(s.check.Needs, spec.DataPlane) {
 		return s.acceptUnverified(check.NotApplicableWithout(&candidate.Description{}, missing))

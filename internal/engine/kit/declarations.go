@@ -19,6 +19,16 @@ func AsDeclared(net *check.Network, d spec.Declarable, value string) {
 	}
 }
 
+// NeedDeclared returns the value that the implementation declares for d. If there is none, it ends the check as not tested.
+func NeedDeclared(net *check.Network, d spec.Declarable) string {
+	ginkgo.GinkgoHelper()
+	declared := net.Declared(d)
+	if declared == "" {
+		check.LeaveUnjudged(check.ByImplementation, "the check depends on %s, which is not declared", d)
+	}
+	return declared
+}
+
 // SettableTimeout skips the check if the implementation declares that it ignores sessionAffinityConfig.clientIP.timeoutSeconds.
 // Without a declaration, the field is assumed to work as documented.
 func SettableTimeout(net *check.Network) {

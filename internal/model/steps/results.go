@@ -23,8 +23,6 @@ type Result struct {
 	Pods []int
 	// Status is the HTTP status of a health check.
 	Status int
-	// Declaration identifies the setting in which the implementation declares whether it refuses or drops this traffic.
-	Declaration spec.Declarable
 	// SourceKept and SourceChanged say whether the backend must see the client's IP or another. ChecksPort requires a response from the targetPort.
 	SourceKept, SourceChanged, ChecksPort bool
 }
@@ -42,7 +40,6 @@ const (
 	KindNoAnswer Kind = "NoAnswer"
 	KindRefused  Kind = "Refused"
 	KindDropped  Kind = "Dropped"
-	KindDeclared Kind = "AsDeclared"
 	KindHealth   Kind = "Health"
 )
 
@@ -79,9 +76,6 @@ var (
 	Healthy   = Result{Kind: KindHealth, Status: http.StatusOK}
 	Unhealthy = Result{Kind: KindHealth, Status: http.StatusServiceUnavailable}
 )
-
-// AsDeclared expects Refused or Dropped, whichever the implementation declares for d. Without a declaration, it expects NoAnswer.
-func AsDeclared(d spec.Declarable) Result { return Result{Kind: KindDeclared, Declaration: d} }
 
 // WithSourceIP also requires that the backend sees the client's IP.
 func (r Result) WithSourceIP() Result {

@@ -171,10 +171,7 @@ func (all recordSet) addRequirements(c *spec.Catalogue) {
 	for _, r := range c.Requirements {
 		q := requirement{r.ID, r.Area, r.Level, r.Feature, r.Basis, r.Profile, r.AlsoIn, r.Versions, nil}
 		for _, f := range r.BuildsOn {
-			implied := slices.ContainsFunc(r.BuildsOn, func(g spec.Foundation) bool { return slices.Contains(c.Foundations(g.ID), f.ID) })
-			if !implied {
-				q.BuildsOn = append(q.BuildsOn, f.ID)
-			}
+			q.BuildsOn = append(q.BuildsOn, f.ID) // even one that others imply, because verdicts depend on which are direct
 		}
 		slices.Sort(q.BuildsOn)
 		all.add(record{Requirement: &q})

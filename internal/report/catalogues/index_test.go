@@ -48,7 +48,12 @@ func TestTheGeneratedIndexRestoresTheCatalogue(t *testing.T) {
 	}
 	for _, want := range spec.Default().Requirements {
 		got := index.Requirements.Get(want.ID)
-		foundations := func(c *spec.Catalogue) []spec.ID { return slices.Sorted(slices.Values(c.Foundations(want.ID))) }
+		foundations := func(c *spec.Catalogue) (direct []spec.ID) {
+			for _, f := range c.Get(want.ID).BuildsOn {
+				direct = append(direct, f.ID)
+			}
+			return slices.Sorted(slices.Values(direct))
+		}
 		if got.Level != want.Level || got.Profile != want.Profile || !slices.Equal(foundations(index.Requirements), foundations(spec.Default())) {
 			t.Errorf("%s is indexed as %+v", want.ID, got)
 		}

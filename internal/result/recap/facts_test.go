@@ -68,7 +68,7 @@ func TestAnAddressThatStaysWithItsPreviousServiceIsOneBug(t *testing.T) {
 	store("old", "192.0.2.1")
 	store("old", "192.0.2.2")
 	store("new", "192.0.2.1")
-	entry := bug.Bug{Requirement: spec.ProxyLoadBalancerAddressShared, Pattern: bug.Pattern{When: "updated=true", Observed: bug.PreviousService}}
+	entry := bug.Bug{Requirement: spec.ProxyExternalIPShared, Pattern: bug.Pattern{When: "updated=true", Observed: bug.PreviousService}}
 	if f := facts("old"); !entry.Covers(spec.ProxyAddressWithdrawn, f) {
 		t.Errorf("the entry does not cover an answer from the previous Service: %+v", f)
 	}

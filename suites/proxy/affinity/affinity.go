@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			kit.Stay(ctx, net, "every client has used the first Service again", toSecond, atSecond)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "keeps a client on one pod for each port of a Service with session affinity", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "keeps a client on one pod for each port of a Service with session affinity", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityScopeDeclared),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			ports := check.WithPorts(check.Port("a", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("b", corev1.ProtocolTCP, 81, check.BackendPort))
@@ -121,12 +121,16 @@ var _ = ginkgo.Describe("session affinity", func() {
 			check.Record("clients with different pods on the two ports", "%d of %d", differ, len(clients))
 			switch net.Declared(spec.AffinityScope) {
 			case "service":
-				Expect(differ).To(BeZero(), "clients with different pods on the two ports; affinity is declared to be per Service")
+				check.Separately(func() {
+					Expect(differ).To(BeZero(), "clients with different pods on the two ports; affinity is declared to be per Service")
+				}, spec.ProxyAffinityScopeDeclared)
 			case "port":
 				for tried := len(clients); differ == 0 && tried < check.TrialsUntil(1-1/float64(len(pods))); tried += len(clients) {
 					differ = differOn(net.Name("app")) // retry with a new Service, because a few clients may all get the same pod on both ports by chance
 				}
-				Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
+				check.Separately(func() {
+					Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
+				}, spec.ProxyAffinityScopeDeclared)
 			}
 		})
 

@@ -234,9 +234,10 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			})
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "resets the session affinity timeout on each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyAffinityTimerDeclared, "resets the session affinity timeout on each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
+			declared := kit.NeedDeclared(net, spec.AffinityTimer)
 			fixture := newAffinityTimeoutFixture(ctx, net)
 			tryShortThenLongTimeout(func(timeout time.Duration) bool {
 				const steps = 4
@@ -265,7 +266,6 @@ var _ = ginkgo.Describe("the sticky time", func() {
 						}
 					}
 				}
-				declared := net.Declared(spec.AffinityTimer)
 				if counted == 0 || declared == "fixed" && counted < check.TrialsUntil(1-1./affinityBackendCount) {
 					return false
 				}

@@ -81,8 +81,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			nodeless := kit.ClusterIPCalls(everywhere, check.AnsweredByEach(pods...), clients...)
 			switch net.Declared(spec.NodelessEndpoints) {
 			case "remote":
-				none := net.NoEndpoints(net.Declared(spec.InternalLocalWithoutEndpoints))
-				nodeless = slices.Concat(nodeless, kit.ToClusterIP(local, kit.OnlyBy(2, pods[0]), atFirst...), kit.Once(kit.ToClusterIP(local, none, clients[1])))
+				nodeless = slices.Concat(nodeless, kit.ToClusterIP(local, kit.OnlyBy(2, pods[0]), atFirst...), kit.ToClusterIP(local, kit.TurnedAway(), clients[1]))
 			case "local":
 				nodeless = slices.Concat(nodeless, kit.ClusterIPCalls(local, check.AnsweredByEach(pods...), atFirst...), kit.ToClusterIP(local, check.AnsweredBy(pods[1]), clients[1]))
 			}

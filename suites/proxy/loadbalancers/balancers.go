@@ -36,6 +36,14 @@ func skipUnlessDefaultBalancer(net *check.Network) {
 	}
 }
 
+// needCleanupFinalizer skips a check that tells from the cleanup finalizer when a load balancer is gone, if svc does not have it.
+func needCleanupFinalizer(svc *corev1.Service) {
+	ginkgo.GinkgoHelper()
+	if !slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
+		check.LeaveUnjudged("", "the Service has no cleanup finalizer; see %s", spec.ProxyLoadBalancerCleanupFinalizer)
+	}
+}
+
 // expectBalancerTraffic waits until traffic to each load balancer IP of svc meets the expectation. It keeps *addresses up to date with the status,
 // because with externalTrafficPolicy Local, implementations such as k3s' ServiceLB publish the IPs of whichever nodes have endpoints.
 func expectBalancerTraffic(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.AddrPort, what string, want func() check.Want) {
@@ -233,7 +241,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			held := net.Expose(ctx, loadBalancerService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
 			stays := net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app")))
-			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
+			gone, left := kit.BalancerOf(ctx, net, held, func(now *corev1.Service) { held = now }), kit.BalancerOf(ctx, net, stays, nil)
+			needCleanupFinalizer(held)
 			served := kit.ThroughBalancer(left, check.AnsweredBy(pods...))
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
@@ -281,7 +290,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			pods := net.Backends(ctx, "app", append(nodes, targetNode)...)
 			held := net.Expose(ctx, loadBalancerService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
 			stays := net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // with policy Local, the responding pod shows which node was used
-			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
+			gone, left := kit.BalancerOf(ctx, net, held, func(now *corev1.Service) { held = now }), kit.BalancerOf(ctx, net, stays, nil)
+			needCleanupFinalizer(held)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), kit.ThroughBalancer(left, check.AnsweredByEach(pods...))...)...)
 			}, spec.ProxyLoadBalancerCreated)
@@ -308,7 +318,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 
 	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
-			kit.NeedBalancers(net)
+			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			targetNode := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			if !strings.HasPrefix(targetNode.Name, net.Namespace()) {
 				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", targetNode.Name)
@@ -327,10 +337,6 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				outcomes := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, kit.AnsweredOften(probes, pods...))...)
 				if seen := slices.Concat(outcomes...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
-				}
-				// If no connection came through targetNode, skip the check, unless Kubernetes' service controller is in use: only it must use every node.
-				if !wantForwardedByNode(targetNode, probes).Met(slices.Concat(outcomes...)) {
-					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 				}
 				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, wantForwardedByNode(targetNode, probes))...)
 			}, spec.ProxyLoadBalancerCreated)

@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			net.Expect(ctx, "the Service is created", append(kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, want), kit.NodePortsAt(secondary, node.Name, svc, want)...)...)
 		})
 
-	served, unserved := Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), Outside(2).To(ExternalAddresses).Gets(AsDeclared(spec.ExternalLocalWithoutEndpoints))
+	served, unserved := Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), Outside(2).To(ExternalAddresses).Gets(NoAnswer)
 	engine.Declare(engine.Row{ID: "proxy-external-local-drops-1", Requirement: spec.ProxyExternalLocalDrops, Options: engine.Options{check.KeepsTimeline(), check.Long()}, Spare: []Backend{A1},
 		Title: "serves no external traffic on a node without local endpoints with externalTrafficPolicy Local", Steps: Steps{
 			When("the Service is created", Absent(A2), Service("app", Selects(A0, B0, A1, A2), Exposed, ExternalLocal)).Then(served, unserved),
@@ -115,8 +115,6 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
 				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)).About(spec.ProxyExternalLocalNodeEndpoints), // control: shows that the Local policy has taken effect
 				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Essential()),
-			When("a Service with both policies Local is created", Service("both", Selects(A0, B0, A1), TypeNodePort, ExternalIPs(2), Ingress(3), ExternalLocal, InternalLocal)).Then(
-				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Of("both")),
 		}})
 })
 

@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, wantNoHealthyResponse(svc)), asked(1, wantNoHealthyResponse(svc)))
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
+	check.It(spec.ProxyHealthCheckPortRetried, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := kit.Lopsided(ctx, net, "app")
 			// Use the low, static band of the node port range (KEP-3668). A higher port could go to another Service while the host process occupies it.
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 				append(healthCheckCases(net, again, true, 2, 1, 0), healthCheckCases(net, first, false, 2, 1, 0)...)...)
 		})
 
-	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers on healthCheckNodePort according to local endpoints on a node marked for deletion",
+	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers on healthCheckNodePort according to local endpoints on a node marked for deletion", check.MayFail(spec.ProxyNodeDrainHealth),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.ProxyHealth, "port-10256") // the check needs /healthz to tell when the proxy has seen the taint
 			net.Backends(ctx, "app", net.Node(0))               // a backend on another node, which the framework probes to verify client connectivity
@@ -130,7 +130,9 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			port := svc.Spec.HealthCheckNodePort
 			net.Expect(ctx, "the Service is created", at(port, candidate.HealthCheckPath, http.StatusOK))
 			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
-			net.Expect(ctx, "the node is about to be deleted", at(candidate.ProxyHealthPort, "/healthz", http.StatusServiceUnavailable))
+			if net.Expect(ctx, "the node is about to be deleted", check.About(spec.ProxyNodeDrainHealth, at(candidate.ProxyHealthPort, "/healthz", http.StatusServiceUnavailable))...)[0] == nil {
+				check.LeaveUnjudged("", "/healthz does not show when the proxy has seen the taint")
+			}
 			net.ExpectNow(ctx, "the health check of the node fails", at(port, candidate.HealthCheckPath, http.StatusOK))
 			net.SetReady(ctx, pods[0], false)
 			net.Expect(ctx, "its endpoint is no longer ready", at(port, candidate.HealthCheckPath, http.StatusServiceUnavailable))

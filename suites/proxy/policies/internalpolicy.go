@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 			When("internalTrafficPolicy becomes Cluster", Service("app", InternalCluster)).Then(Pods(0, 1).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
 		}})
 
-	served, unserved := Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), From(Pods(2), Hosts(2)).To(ClusterIP).Gets(AsDeclared(spec.InternalLocalWithoutEndpoints))
+	served, unserved := Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), From(Pods(2), Hosts(2)).To(ClusterIP).Gets(NoAnswer)
 	engine.Declare(engine.Row{ID: "proxy-internal-local-drops-1", Requirement: spec.ProxyInternalLocalDrops, Options: engine.Options{check.KeepsTimeline(), check.Long()}, Spare: []Backend{A1},
 		Title: "serves no cluster IP traffic on a node without local endpoints with internalTrafficPolicy Local", Steps: Steps{
 			When("the Service is created", Absent(A2), Service("app", Selects(A0, B0, A1, A2), InternalLocal)).Then(served, unserved),
@@ -54,5 +54,11 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, InternalLocal)).Then(
 				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)).About(spec.ProxyInternalLocalNodeEndpoints), // control: shows that the Local policy has taken effect
 				Pods(2).To(ExternalIP, LoadBalancerIP).And(Pods(2).To(NodePortOn(0)).Port(0)).Gets(EachOf(A0, B0, A1))),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-internal-local-from-cluster-2", Requirement: spec.ProxyInternalLocalFromCluster,
+		Title: "applies neither Local traffic policy to in-cluster traffic to external and load balancer IPs", Steps: Steps{
+			When("a Service with both policies Local is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal, InternalLocal)).Then(
+				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1))),
 		}})
 })

@@ -73,6 +73,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 		}})
 
 	check.It(spec.ProxyDualStackTransition, "converts a Service to dual-stack and back without losing a connection to its primary cluster IP", check.KeepsTimeline(), check.DualStack(),
+		check.MayFail(spec.ProxyDualStackAddresses, spec.ProxyDualStackNodePorts, spec.ProxyAddressWithdrawn),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := kit.ExposeSelectorless(ctx, net, "app", check.WithPolicy(corev1.IPFamilyPolicySingleStack), kit.OnNodePorts())
@@ -87,10 +88,11 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 				both := net.Change(ctx, svc.Name, `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`)
 				secondary := kit.AtFamily(both, net.OtherFamily())
 				net.Expect(ctx, "the other family is added", slices.Concat(
-					primary, kit.EachWay(secondary, check.AnsweredBy(pods...), callers...),
-					[]check.Case{{From: check.Outside(net.Node(0)), To: nodePortInFamily(net, 0, svc, 0, net.OtherFamily()), Want: check.AnsweredBy(pods...)}})...)
+					check.About(spec.ProxyDualStackAddresses, slices.Concat(primary, kit.EachWay(secondary, check.AnsweredBy(pods...), callers...))...),
+					check.About(spec.ProxyDualStackNodePorts, check.Case{From: check.Outside(net.Node(0)), To: nodePortInFamily(net, 0, svc, 0, net.OtherFamily()), Want: check.AnsweredBy(pods...)}))...)
 				net.Change(ctx, svc.Name, `{"spec":{"ipFamilyPolicy":"SingleStack"}}`)
-				net.Expect(ctx, "the other family is removed", append(slices.Clone(primary), kit.Once(kit.EachWay(secondary, check.NotBy(pods...), callers...))...)...)
+				net.Expect(ctx, "the other family is removed", slices.Concat(
+					primary, check.About(spec.ProxyAddressWithdrawn, kit.Once(kit.EachWay(secondary, check.NotBy(pods...), callers...))...))...)
 			}, clients[0], clients[2])
 		})
 })

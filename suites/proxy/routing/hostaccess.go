@@ -10,10 +10,18 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("a process in the host network", func() {
+	engine.Declare(engine.Row{ID: "proxy-host-access-declared-1", Requirement: spec.ProxyHostAccessDeclared, Options: engine.Options{check.MayFail(spec.ProxyClusterIPReachable)},
+		Title: "routes traffic from every node's host network to a cluster IP, as declared", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1))).Then(
+				Pods(0).To(ClusterIP).Port(0).Gets(AnyOf(A0, A1)).About(spec.ProxyClusterIPReachable), Hosts().To(ClusterIP).Port(0).Gets(AnyOf(A0, A1))),
+		}})
+
 	// This check uses net.Send, because net.Expect may skip probes from host processes unless the implementation declares that it serves them.
 	check.It(spec.ProxyEqualPortsSeparate, "never routes a node's connection to the endpoint of another Service, whether or not it serves the host network",
 		func(ctx context.Context, net *check.Network) {

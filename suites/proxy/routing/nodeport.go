@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			}
 			net.Expect(ctx, "the Service is created", cases...)
 			if declared == "" {
-				check.LeaveUnjudged(check.ByImplementation, "the check depends on %s, which is not declared", spec.NodePortLoopback)
+				kit.NeedDeclared(net, spec.NodePortLoopback)
 			}
 		})
 

@@ -21,11 +21,11 @@ func wantResponseOnPort(port int, pods ...candidate.Pod) check.Want {
 }
 
 var _ = ginkgo.Describe("the ports of a Service", func() {
-	traffic, unused := From(Pods(0, 2), Hosts(1)).To(ClusterIP), AsDeclared(spec.UnusedPort)
+	traffic := From(Pods(0, 2), Hosts(1)).To(ClusterIP)
 	engine.Declare(engine.Row{ID: "proxy-captures-port-1", Requirement: spec.ProxyCapturesPort,
 		Title: "forwards only the Service's own ports on its cluster IP", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(
-				traffic.Alternating().Gets(EachOf(A0, A1)), traffic.UnusedPorts(DefaultPort+1, check.BackendPort, FirstNodePort).Gets(unused)),
+				traffic.Alternating().Gets(EachOf(A0, A1)), traffic.UnusedPorts(DefaultPort+1, check.BackendPort, FirstNodePort).Gets(NoAnswer)),
 		}})
 
 	check.It(spec.ProxyHostPortsHidden, "does not expose the ports of host processes on a cluster IP",
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 		Title: "forwards only the protocol that a Service port specifies", Steps: Steps{
 			When("Services with one port are created", Service("tcp", Selects(A0, A1), Ports(TCP("", 80, 8080))), Service("udp", Selects(A0, A1), Ports(UDP("", 80, 8080)))).Then(
 				traffic.Of("tcp", "udp").Gets(AnyOf(A0, A1)),
-				traffic.Of("tcp").UnusedProtocol(corev1.ProtocolUDP).Gets(unused), traffic.Of("udp").UnusedProtocol(corev1.ProtocolTCP).Gets(unused)),
+				traffic.Of("tcp").UnusedProtocol(corev1.ProtocolUDP).Gets(NoAnswer), traffic.Of("udp").UnusedProtocol(corev1.ProtocolTCP).Gets(NoAnswer)),
 		}})
 
 	engine.Declare(engine.Row{ID: "proxy-captures-protocol-1", Requirement: spec.ProxyCapturesProtocol,

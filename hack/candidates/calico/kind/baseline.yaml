@@ -180,15 +180,10 @@ deviations:
   to: [clusterIP, externalIP, loadBalancerIP, nodePort]
   observed: no-answer
   reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
-- requirement: proxy-external-local-from-cluster
+- requirement: proxy-internal-local-from-cluster
   when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, ports: several}
   to: loadBalancerIP
   observed: unbalanced
-  reason: internalTrafficPolicy Local also applies to load balancer IPs. See ../defects/proxy-external-local-from-cluster.md.
-- requirement: proxy-external-local-from-cluster
-  when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, localEndpoints: none, ports: several}
-  to: loadBalancerIP
-  observed: no-answer
   reason: internalTrafficPolicy Local also applies to load balancer IPs. See ../defects/proxy-external-local-from-cluster.md.
 - requirement: proxy-internal-local-node-endpoints
   when: {internalTrafficPolicy: Local, sessionAffinity: ClientIP, updated: true}
@@ -196,12 +191,11 @@ deviations:
   to: clusterIP
   observed: answered-by-remote-endpoint
   reason: A session overrides a policy that becomes Local. See ../defects/proxy-internal-local-node-endpoints.md.
-- requirement: proxy-external-ip-reachable
+- requirement: proxy-external-ip-from-node
   when: {hostNetwork: true, protocol: UDP}
   from: node
-  to: [externalIP, loadBalancerIP]
+  to: externalIP
   observed: no-answer
-  also: proxy-loadbalancer-from-cluster
   reason: UDP from a node to an external address does not reach a hostNetwork endpoint.
 - requirement: proxy-loadbalancer-address-shared
   when:

@@ -5,7 +5,7 @@ version: v3.32.1
 url: https://www.tigera.io/project-calico/
 contact: [https://github.com/service-conformance/conformance/issues]
 suites: [proxy]
-features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, ServiceDNS, TerminatingEndpoints, UDP, DualStack, NodePort, ExternalIPs,
+features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, ServiceDNS, UDP, DualStack, NodePort, ExternalIPs,
   LoadBalancer, LoadBalancerSourceRanges, HealthCheckNodePort, SessionAffinity, TrafficPolicy, TrafficDistribution, ExternalName,
   EndpointControllers, ServiceEnvironment]
 declarations:

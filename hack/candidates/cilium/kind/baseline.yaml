@@ -10,7 +10,7 @@ deviations:
   to: healthCheckNodePort
   observed: no-answer
   reason: Without node ports, the health check node port stays closed until the Service has a load balancer IP. See ../defects/proxy-health-check-local-endpoints.md.
-- requirement: proxy-health-check-local-endpoints
+- requirement: proxy-health-check-port-retried
   when:
     afterFirstNode: true
     endpointOnNode: true
@@ -35,12 +35,7 @@ deviations:
   observed: no-answer
   reason: Clients stay with a deleted pod if a leaked node port still has it, which happens only in some runs. See ../defects/proxy-affinity-backend-lost.md.
   intermittent: true
-- requirement: proxy-external-local-from-cluster
-  when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, localEndpoints: none}
-  to: loadBalancerIP
-  observed: no-answer
-  reason: If both traffic policies are Local, in-cluster traffic to a load balancer IP reaches only local endpoints. See ../defects/proxy-external-local-from-cluster.md.
-- requirement: proxy-external-local-from-cluster
+- requirement: proxy-internal-local-from-cluster
   when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local}
   to: loadBalancerIP
   observed: unbalanced

@@ -35,7 +35,7 @@ func (p *Planner) endpointSelectionScenarios() (all []scenario.Scenario) {
 		}
 		states := []scenario.State{off, on}
 		for _, local := range localRolloutConditions {
-			if !p.Supported(requirements(spec.ProxyTerminatingAvoided, spec.ProxyTerminatingLocalUsed, spec.ProxyUnreadyEndpointAvoided)) {
+			if !p.Supported(requirements(spec.ProxyTerminatingAvoided, spec.ProxyUnreadyEndpointAvoided)) {
 				break
 			}
 			next := scenario.Clone(on)

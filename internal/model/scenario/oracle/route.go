@@ -288,9 +288,8 @@ func (c *endpointChooser) finishOutcome(local bool) {
 	if p.From == scenario.FromBackend && c.Backends.Has(p.Node) {
 		c.Premise = cmp.Or(c.Premise, c.hairpinRequirement())
 	}
-	// An in-cluster client of an external address, with internalTrafficPolicy Local, falls under a separate requirement. That requirement is not
-	// needed if externalTrafficPolicy is Local too, because the API reference then promises the Cluster policy for this traffic.
-	if v := c.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (c.Premise == "" || isMust(c.Premise)) {
+	// The documents disagree on whether internalTrafficPolicy governs an in-cluster client of an external address, whatever the other policy is.
+	if c.service.InternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (c.Premise == "" || isMust(c.Premise)) {
 		c.Premise = spec.ProxyInternalLocalFromCluster
 	}
 	if p.To == scenario.ToExternal && len(c.service.Sources) > 0 {

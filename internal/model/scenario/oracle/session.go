@@ -48,6 +48,9 @@ func (o *Outcome) guaranteedBackends() Set { return cmp.Or(o.preferredBackends, 
 
 // FewestChoices is like Choices, but allows for a proxy that follows incomplete hints. A client with one choice cannot show that its session expired.
 func (o *Outcome) FewestChoices() int {
+	if o.Premise == spec.ProxyEndpointWithoutNodeRemote { // the choices depend on a declaration, which may be wrong
+		return 0
+	}
 	return min(o.Choices, cmp.Or(o.partlyHintedBackends, o.Backends).Len())
 }
 
