@@ -24,6 +24,7 @@ type casePoller struct {
 	timedOutPrechecks map[int][]candidate.Outcome
 	// mayPassByChance marks the cases that failed an earlier poll, and so need more requests to confirm a pass.
 	mayPassByChance []bool
+	histories       []caseHistory // one for each case
 	// stages holds each case's progress: precheck passed, all requests passed, or confirmed. It is nil unless there are more than manyCasesThreshold cases.
 	stages []pollStage
 	// isAnyNodeLagging cheaply tests whether some node's proxy has yet to apply the awaited change. The field is nil if all cases must be sent to find out.
@@ -79,7 +80,11 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.markStep(what, cases)
-	p := &casePoller{Network: n, cases: cases, timeLimit: within, precheckTimeout: firstPrecheckTimeout, mayPassByChance: make([]bool, len(cases))}
+	if within > 0 {
+		cases = n.withSampleSizes(cases)
+	}
+	p := &casePoller{Network: n, cases: cases, timeLimit: within, precheckTimeout: firstPrecheckTimeout}
+	p.mayPassByChance, p.histories = make([]bool, len(cases)), make([]caseHistory, len(cases))
 	for i := range cases {
 		p.probes = append(p.probes, cases[i].probe())
 		if within == 0 && !cases[i].Want.Silent {
@@ -91,7 +96,9 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	}
 	begun, superseded := false, false
 	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.newTimeoutExtender(ctx, what), Replicas: 2}
-	w.Confirm = func(samples int) bool { return within == 0 || superseded || p.confirm(ctx, samples) }
+	w.Confirm = func(samples int) bool {
+		return within == 0 || superseded || p.confirm(ctx, samples) && p.confirmRelapsedCases(ctx)
+	}
 	if known != nil {
 		w.Known = func() bool { return known(p.sent, p.outcomes) }
 	}
@@ -146,6 +153,8 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 		}
 	}
 	p.sent, p.outcomes = p.cases, p.markRouterErrors(ctx, p.cases, p.sendProbesWithoutOutcomes(ctx, known, p.probes))
+	fresh := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return known[i] != nil })
+	p.addToHistories(fresh, elementsAt(p.outcomes, fresh))
 	if !allCasesMet(p.cases, p.outcomes) && (decisive || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
 		p.outcomes = p.markRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.timeLimit, p.cases, p.outcomes))
 	}
@@ -153,8 +162,7 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	p.fullOutcomes = p.outcomes
 	p.advanceStage(stageFullSamplePassed, p.casesBeforeStage(stageFullSamplePassed), unmet)
 	for _, i := range unmet { // a case that failed may later pass by luck, so confirm it with more requests, unless it is slow or needs no answer
-		c := &p.cases[i]
-		p.mayPassByChance[i] = p.mayPassByChance[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
+		p.mayPassByChance[i] = p.mayPassByChance[i] || p.cases[i].isCheap()
 	}
 	p.setLaggingNodeTest(slices.Clone(unmet), func(some []int) []int { return p.sendFullSamples(ctx, some) })
 	return len(unmet) == 0
@@ -183,7 +191,17 @@ func (p *casePoller) forgetDelayedPrechecks(ctx context.Context, silent map[int]
 func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
 	for open := p.casesBeforeStage(stagePassConfirmed); len(open) > 0; {
-		again, seen := p.recheckCases(ctx, elementsAt(p.cases, open), elementsAt(p.probes, open))
+		again, probes := elementsAt(p.cases, open), elementsAt(p.probes, open)
+		for k, i := range open {
+			var mayBeSmall bool
+			if again[k].Want, mayBeSmall = again[k].Want.weakened(); mayBeSmall && p.mayPassByChance[i] {
+				probes[k].Count = min(probes[k].Count, max(maxRecheckRequests, samples-counts[i]))
+			} else if mayBeSmall {
+				probes[k].Count = min(probes[k].Count, maxRecheckRequests)
+			}
+		}
+		seen := p.Send(ctx, probes...)
+		p.addToHistories(open, seen)
 		seen = p.markRouterErrors(ctx, again, p.retryLostRequests(ctx, p.timeLimit, again, seen))
 		for k, i := range open {
 			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
@@ -281,7 +299,9 @@ func (p *casePoller) sendPrechecks(ctx context.Context, cases []int) (silent map
 func (p *casePoller) sendFullSamples(ctx context.Context, some []int) []int {
 	ginkgo.GinkgoHelper()
 	cases := elementsAt(p.cases, some)
-	return unmetIndexes(some, cases, p.markRouterErrors(ctx, cases, p.Send(ctx, elementsAt(p.probes, some)...)))
+	outcomes := p.markRouterErrors(ctx, cases, p.Send(ctx, elementsAt(p.probes, some)...))
+	p.addToHistories(some, outcomes)
+	return unmetIndexes(some, cases, outcomes)
 }
 
 func (n *Network) sendProbesWithoutOutcomes(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {
@@ -301,22 +321,6 @@ func (n *Network) sendProbesWithoutOutcomes(ctx context.Context, known map[int][
 		}
 	}
 	return outcomes
-}
-
-// recheckCases sends each case again, with a small sample where possible. It returns the cases, with Want adjusted to match, and the outcomes.
-func (n *Network) recheckCases(ctx context.Context, cases []Case, probes []candidate.Probe) ([]Case, [][]candidate.Outcome) {
-	ginkgo.GinkgoHelper()
-	cases, probes = slices.Clone(cases), slices.Clone(probes)
-	for i := range cases {
-		if still, ok := cases[i].Want.recheckExpectation(); ok {
-			if still.Text == "" {
-				still.Text, still.readableText = cases[i].Want.Text, cases[i].Want.readableText
-			}
-			still.AboutSource, still.AboutPort = cases[i].Want.AboutSource, cases[i].Want.AboutPort
-			cases[i].Want, probes[i].Count = still, min(probes[i].Count, maxRecheckRequests)
-		}
-	}
-	return cases, n.Send(ctx, probes...)
 }
 
 func allCasesMet(cases []Case, outcomes [][]candidate.Outcome) bool {

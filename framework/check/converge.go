@@ -85,7 +85,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	if n != nil && n.mayStopAtKnownFailure(within) {
 		w.Known = func() bool { return last != nil && onlyKnownFailures(last.toCase(what)) }
 	}
-	givenUp, meter := retriedReadCount.Load(), meterMemory()
+	givenUp, timedOut := retriedReadCount.Load(), BeginWait()
 	w.Extend = func(time.Duration) (more time.Duration) {
 		if count := retriedReadCount.Load() - givenUp; count > 0 {
 			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
@@ -114,9 +114,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		recordConvergence(what, r.Took)
 		return "", nil
 	}
-	if short := meter.describeMemoryPressure(); short != "" && !onVirtualClock() {
-		TooSlow("%s; %s", short, gomegatext.Plain(unmet))
-	}
+	timedOut(gomegatext.Plain(unmet))
 	if r.Limit < w.Limit {
 		limit = r.Limit
 	}

@@ -145,5 +145,6 @@ func mustBeAccepted(a Response) Response {
 	if !a.Accepted() {
 		Abort("a setup request of the check was rejected: %s", a)
 	}
+	endIfValueLost()
 	return a
 }

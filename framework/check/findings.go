@@ -154,6 +154,8 @@ type Finding struct {
 	journal *journal
 	// confirmed is set if no outside event, such as an API server outage, had disturbed the check when it saw the failure.
 	confirmed bool
+	// precedesWrongWrite is set if the API server had stored all of the check's writes correctly when the check saw the failure.
+	precedesWrongWrite bool
 }
 
 // FailWith fails the check with the given findings, which may be about requirements that the check did not declare. If

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -163,7 +164,7 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 		t.requirementIfChanged = spec.APIDryRunUpdate
 	case code >= http.StatusBadRequest:
 		t.requirementIfChanged = spec.APIPatchValidation
-	case x.method == http.MethodDelete:
+	case x.method == http.MethodDelete && now == nil:
 		delete(x.services, x.name)
 	default:
 		t.stored, t.lastSeen, t.requirementIfChanged = now, now, spec.APISpecPreserved
@@ -180,15 +181,22 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 
 func (x *serviceRequest) afterResponse(ctx context.Context, code int, body []byte) {
 	var now *corev1.Service
-	if code/100 == 2 && x.method != http.MethodDelete {
+	if code/100 == 2 && (x.method != http.MethodDelete || bytes.Contains(body, []byte("finalizers"))) {
 		now = decodeService(body)
 	}
+	if x.method == http.MethodDelete && (!exists(now) || now.DeletionTimestamp == nil) { // only a finalizer keeps the Service
+		now = nil
+	}
 	old := x.track(code, now)
+	if x.method == http.MethodDelete && code/100 == 2 && now == nil {
+		x.noteIgnoredFinalizer()
+	}
 	if now != nil && x.mayAllocate() && !x.query.Has("dryRun") {
 		x.noteAllocations(x.service)
+		x.noteWrongProxyInput(old, now, code == http.StatusCreated)
 	}
 	switch {
-	case now == nil, old == nil && (code != http.StatusCreated || x.isStatusSubresource):
+	case now == nil, x.method == http.MethodDelete, old == nil && (code != http.StatusCreated || x.isStatusSubresource):
 	case x.method == http.MethodGet || x.isStatusSubresource:
 		if id := x.serviceBeforeRequest.requirementIfChanged; !writes.Provisioned(&old.Spec) { // a load balancer provider may change the spec
 			if x.isStatusSubresource {
@@ -237,5 +245,11 @@ func (x *serviceRequest) reportDifferences(svc *corev1.Service, differences []wr
 			v.Kind = bug.Unexpected
 		}
 		x.add(x.entry, v)
+		if v.applies() && !x.query.Has("dryRun") {
+			noteWrongWrite("%s: expected %s, observed %s", v.Subject, v.Expected, v.Observed)
+			if v.Kind == bug.Missing && slices.Contains(v.Breaks, spec.APISpecPreserved) {
+				noteLostValue()
+			}
+		}
 	}
 }

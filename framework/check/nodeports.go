@@ -85,14 +85,13 @@ func (cp *ControlPlane) unusedNodePorts(ctx context.Context) []int32 {
 	return unused
 }
 
-// maxLeakedNodePorts is how many node ports a run can make kube-apiserver leak: one for each check that disconnects in the middle of an update.
-const maxLeakedNodePorts = 3
-
-// abortIfLeaked ends the check as inconclusive if the rejected ports are already allocated, and so few that the server may have leaked them.
+// abortIfLeaked ends the check as inconclusive if the rejected ports, which no Service has, are already allocated. Only the check that
+// caused the leak can tell which requirement it breaks.
 func abortIfLeaked(rejected []int32, last Response) {
 	ginkgo.GinkgoHelper()
-	if len(rejected) <= maxLeakedNodePorts && isAlreadyAllocatedRejection(last) {
-		Abort("node ports %v are allocated although no Service has them, and this worker has no others; lower --parallel, or rerun after the API server has released them", rejected)
+	if isAlreadyAllocatedRejection(last) {
+		Abort("the API server has leaked all %d node ports in %d-%d that this worker may request; lower --parallel, or rerun after it has released them",
+			len(rejected), slices.Min(rejected), slices.Max(rejected))
 	}
 }
 

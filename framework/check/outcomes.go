@@ -27,8 +27,11 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 	unknown := func(format string, args ...any) Outcome {
 		return Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
 	}
+	if r.shortage != "" { // however the check ended
+		r.dropDataPlaneFindings(func(*Finding) bool { return true })
+	}
 	switch {
-	case r.confirmed && report.State == types.SpecStateFailed && r.shortOfMemory == "":
+	case r.confirmed && report.State == types.SpecStateFailed && r.shortage == "":
 	case r.disturbed != "":
 		r.dropUnconfirmed()
 		if message != "" {
@@ -57,10 +60,10 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 		return panicOutcome(&report.Failure)
 	case report.Failure.FailureNodeType != types.NodeTypeIt:
 		return unknown("cleaning up failed: %s", message)
-	case r.shortOfMemory != "":
-		r.transient, r.findings = true, nil
+	case r.shortage != "":
+		r.transient = true
 		Record("not met", "%s", message)
-		return unknown("%s", r.shortOfMemory)
+		return unknown("%s", r.shortage)
 	case r.finished && len(r.findings) > 0: // the check ran to its end; the failures recorded along the way get separate outcomes
 		return Outcome{State: verdict.Held}
 	}
@@ -69,7 +72,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 
 // record builds r.result from Ginkgo's report and from the passes and failures that the finished check recorded.
 func (r *running) record(report *ginkgo.SpecReport) {
-	end := r.blameDuplicates(r.finalOutcome(report))
+	end := r.blameWrongWrite(r.blameDuplicates(r.finalOutcome(report)))
 	outcomes := r.failedOutcomes(end)
 	if len(outcomes) > 0 {
 		r.noteFailureSettings(outcomes)
@@ -83,6 +86,9 @@ func (r *running) record(report *ginkgo.SpecReport) {
 			o.Requirement = id
 			outcomes = append(outcomes, o)
 		}
+	}
+	if end.Reason == verdict.Panicked && !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Reason == verdict.Panicked }) {
+		outcomes[0].Reason = verdict.Panicked // every requirement had its result before the panic
 	}
 	r.result = r.result.WithOutcomes(outcomes)
 	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.State != verdict.Held }) {

@@ -10,12 +10,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// panicOutcome returns the outcome of a check that panicked. Checks run to their end on a correct implementation, so the likely cause is a response
-// that they rely on without testing it, such as a Service that has lost a port. That is a failed precondition, which a baseline can list under its bug.
+// panicOutcome returns the outcome of a check that panicked. That is a bug of the check, whatever the implementation did.
 func panicOutcome(f *types.Failure) Outcome {
-	return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: fmt.Sprintf(
-		"the check itself panicked, probably on an unexpected response: %s (%s); if no other check fails, report this as a bug of the suite",
-		f.ForwardedPanic, location(panicSite(f.Location)))}
+	return Outcome{State: verdict.Inconclusive, Reason: verdict.Panicked, Evidence: fmt.Sprintf(
+		"the check itself panicked: %s (%s); report this as a bug of the suite", f.ForwardedPanic, location(panicSite(f.Location)))}
 }
 
 // stackFrame matches a frame of a stack trace: its package, file and line.

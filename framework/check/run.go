@@ -110,8 +110,8 @@ type running struct {
 	seen []CaseSeen
 	// recorder is set for a check with a timeline.
 	recorder *timeline.Recorder
-	// shortOfMemory says how short of memory the machine was while the body of a check of traffic ran; empty if it was not.
-	shortOfMemory string
+	// shortage says how short of memory or CPU the machine was during a traffic check or a wait that timed out; empty if it was not.
+	shortage string
 	// withheld is why a request of the check was blocked, and stop ends its context.
 	withheld atomic.Pointer[string]
 	stop     func()
@@ -213,7 +213,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 			net.recorder = timeline.NewRecorder(net.virtual)
 			current.recorder = net.recorder
 		}
-		defer current.noteShortage(meterMemory())
+		defer func(r *running, shortage func() string) { r.shortage = cmp.Or(r.shortage, shortage()) }(current, meterHost())
 		body.(TrafficBody)(ctx, net)
 	} else {
 		body.(Body)(ctx, cp)
@@ -376,7 +376,7 @@ func judge(report ginkgo.SpecReport) {
 	}
 	open := r.Verdict == Unknown && !r.Interrupted()
 	cutShort := slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then
-	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed != "" || cutShort})
+	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed+current.shortage != "" || cutShort})
 	current = nil
 }
 

@@ -10,42 +10,58 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func TestShortageOfMemory(t *testing.T) {
+func TestShortage(t *testing.T) {
 	for name, c := range map[string]struct {
-		known   bool
-		stalled time.Duration // the time stalled on memory during the test's ten seconds
-		want    string
+		resource resource
+		known    bool
+		stalled  time.Duration // during the test's ten seconds
+		want     string
 	}{
-		"enough":         {true, 900 * time.Millisecond, ""},
-		"a brief stall":  {true, 1500 * time.Millisecond, ""},
-		"short":          {true, 4 * time.Second, "this machine was short of memory: processes stalled on memory for 4 of 10 s"},
-		"nobody can say": {false, 4 * time.Second, ""},
+		"enough memory":     {memoryResource, true, 900 * time.Millisecond, ""},
+		"a brief stall":     {memoryResource, true, 1500 * time.Millisecond, ""},
+		"too little memory": {memoryResource, true, 4 * time.Second, "this machine was short of memory: processes waited for it for 4 of 10 s"},
+		"nobody can say":    {memoryResource, false, 4 * time.Second, ""},
+		"busy CPUs":         {cpuResource, true, 9 * time.Second, ""},
+		"too few CPUs":      {cpuResource, true, 10 * time.Second, "this machine was short of CPU: processes waited for it for 10 of 10 s"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			before := totalMemoryStallTime
-			defer func() { totalMemoryStallTime = before }()
 			total := time.Hour // the stall time that accumulated before the test
-			totalMemoryStallTime = func() (time.Duration, bool) { return total, c.known }
-			meter := meterMemory()
+			c.resource.stalled = func() (time.Duration, bool) { return total, c.known }
+			shortage := meter(c.resource)
 			time.Sleep(10 * time.Second)
 			total += c.stalled
-			if got := meter.describeMemoryPressure(); got != c.want {
+			if got := shortage(); got != c.want {
 				t.Errorf("%s: %q, want %q", name, got, c.want)
 			}
 		})
 	}
 }
 
-func TestAFailureUnderShortageIsUnknown(t *testing.T) {
+// judgeCheck returns the result of a check of the given requirement that was in the state r when it ended.
+func judgeCheck(t *testing.T, id spec.ID, r *running, state types.SpecState) (got *Result) {
+	t.Helper()
 	sink := setup.Sink
 	defer func() { setup.Sink, current = sink, nil }()
-	for short, want := range map[string]Verdict{"": NonConformant, "this machine was short of memory": Unknown} {
-		var got *Result
-		setup.Sink = func(e Event) { got = e.Result }
-		current = &running{ctx: t.Context(), declared: &Declaration{Requirements: []spec.ID{spec.AllocUnique}}, shortOfMemory: short}
-		judge(types.SpecReport{State: types.SpecStateFailed, Failure: types.Failure{FailureNodeType: types.NodeTypeIt, Message: "not met within 1m0s"}})
-		if got == nil || got.Verdict != want || got.Reason != short {
-			t.Errorf("short of memory %q: %+v, want %s", short, got, want)
+	setup.Sink = func(e Event) { got = e.Result }
+	current, r.ctx, r.declared = r, t.Context(), &Declaration{Requirements: []spec.ID{id}}
+	judge(types.SpecReport{State: state, Failure: types.Failure{FailureNodeType: types.NodeTypeIt, Message: "not met within 1m0s"}})
+	return got
+}
+
+func TestUnderShortageOnlyAWrongResponseOfTheAPIServerFails(t *testing.T) {
+	const id, short = spec.ProxyClusterIPReachable, "this machine was short of CPU"
+	finding := func(id spec.ID) []Finding { return []Finding{{Requirement: id}} }
+	for name, c := range map[string]struct {
+		check *running
+		want  Verdict
+	}{
+		"no shortage":              {&running{}, NonConformant},
+		"a timeout":                {&running{shortage: short}, Unknown},
+		"a timeout, then an error": {&running{shortage: short, unknown: "no pod", ledger: ledger{findings: finding(id)}}, Unknown},
+		"a wrong response":         {&running{shortage: short, ledger: ledger{findings: finding(spec.APISpecPreserved)}}, NonConformant},
+	} {
+		if got := judgeCheck(t, id, c.check, types.SpecStateFailed); got.Verdict != c.want || c.check.shortage != "" && got.VerdictOn(id) != Unknown {
+			t.Errorf("%s: %+v, want %s", name, got, c.want)
 		}
 	}
 }

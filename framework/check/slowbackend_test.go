@@ -56,7 +56,7 @@ func TestTheLastPollWaitsForABackendThatAcceptedTheConnection(t *testing.T) {
 		c := Case{Want: AnsweredBy(candidate.Pod{PodName: answerFrom("app").Pod})}
 		p := &casePoller{
 			Network: &Network{plane: slowBackend{delay: delay}}, cases: []Case{c}, probes: []candidate.Probe{c.probe()}, timeLimit: time.Minute,
-			precheckTimeout: firstPrecheckTimeout, mayPassByChance: []bool{false},
+			precheckTimeout: firstPrecheckTimeout, mayPassByChance: []bool{false}, histories: []caseHistory{{}},
 			timedOutPrechecks: map[int][]candidate.Outcome{0: {{Result: candidate.Dropped, Stranger: true}}},
 		}
 		if got := p.poll(t.Context(), true); got != met {

@@ -101,10 +101,16 @@ func highestLevel(ids []spec.ID) int {
 	return bug.Level(slices.MaxFunc(ids, func(a, b spec.ID) int { return bug.Level(a) - bug.Level(b) }))
 }
 
+// applies reports whether the implementation has the feature and the version that the violated rule is about.
+func (v *Violation) applies() bool {
+	rule := spec.Default().Get(v.Breaks[0])
+	return current != nil && (!spec.IsOptional(rule.Feature) || usable(rule.Feature)) && hasVersion(new(setup.Candidate.Describe()), rule.Versions)
+}
+
 // requirement returns the requirement to report, or "" if the violated ones do not apply to the implementation.
 func (v *Violation) requirement() (best spec.ID) {
-	r, rule := current, spec.Default().Get(v.Breaks[0])
-	if r == nil || spec.IsOptional(rule.Feature) && !usable(rule.Feature) || !hasVersion(new(setup.Candidate.Describe()), rule.Versions) {
+	r := current
+	if !v.applies() {
 		return ""
 	}
 	rank := func(id spec.ID) int {

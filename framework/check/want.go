@@ -31,6 +31,8 @@ type Want struct {
 
 	// readableText, if set, is shown to users instead of Text. Text itself cannot be reworded, because known-deviations files match it.
 	readableText string
+	// backends, if set, is how many backends may answer. It lets a wait enlarge the sample; see withSampleSizes.
+	backends int
 }
 
 // maxRecheckRequests is the maximum number of requests that are sent to confirm a pass, if the expectation allows a small sample.
@@ -47,9 +49,25 @@ func (w *Want) recheckExpectation() (still Want, ok bool) {
 	return Want{}, false
 }
 
+// weakened is like recheckExpectation, but its result describes itself as w does, and is w itself if ok is false.
+func (w *Want) weakened() (still Want, ok bool) {
+	still, ok = w.recheckExpectation()
+	if !ok {
+		return *w, false
+	}
+	if still.Text == "" {
+		still.Text, still.readableText = w.Text, w.readableText
+	}
+	still.AboutSource, still.AboutPort = w.AboutSource, w.AboutPort
+	return still, true
+}
+
 // AnsweredBy expects every request to be answered by one of the pods.
 func AnsweredBy(pods ...candidate.Pod) Want {
-	return Want{Text: "answered by " + joinPodNames(pods), readableText: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return allOutcomesMatch(os, answeredByPredicate(pods)) }}
+	return Want{
+		Text: "answered by " + joinPodNames(pods), readableText: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, backends: len(pods),
+		Met: func(os []candidate.Outcome) bool { return allOutcomesMatch(os, answeredByPredicate(pods)) },
+	}
 }
 
 // confirmableWithFewRequests returns w with Still set to w itself, so that a pass can be confirmed with a few requests.
@@ -73,7 +91,7 @@ func AnsweredByEach(pods ...candidate.Pod) Want {
 	if len(pods) == 1 {
 		plain = still.readableText
 	}
-	return Want{Text: "answered by each of " + joinPodNames(pods), readableText: plain, Shots: max(3, requests), Still: &still, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "answered by each of " + joinPodNames(pods), readableText: plain, Shots: max(3, requests), backends: len(pods), Still: &still, Met: func(os []candidate.Outcome) bool {
 		seen := map[candidate.PodName]bool{}
 		for _, o := range os {
 			seen[o.Pod] = true
@@ -212,7 +230,7 @@ func AllOf(wants ...Want) Want {
 	var texts, plain []string
 	for _, w := range wants {
 		texts, plain = append(texts, w.Text), append(plain, cmp.Or(w.readableText, w.Text))
-		all.Shots = max(all.Shots, w.Shots)
+		all.Shots, all.backends = max(all.Shots, w.Shots), max(all.backends, w.backends)
 		all.AboutSource, all.AboutPort = all.AboutSource || w.AboutSource, all.AboutPort || w.AboutPort
 		all.Silent = all.Silent || w.Silent
 		all.ConnectionRefused = all.ConnectionRefused || w.ConnectionRefused

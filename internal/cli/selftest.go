@@ -51,12 +51,13 @@ func newSelftest() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "selftest",
 		Short: "verify that the checks detect injected faults, and print a scorecard",
-		Long: `Inject faults (deliberate bugs) into the reference implementation, and check four laws:
+		Long: `Inject faults (deliberate bugs) into the reference implementation, and check five laws:
 
   1. A fault that breaks a MUST exits 1, also with the capabilities of real clusters, unless it is known to escape there.
   2. A fault that breaks none exits 0.
   3. Under the baseline of one fault, a second one exits 1, unless it adds no failed case to those of the first.
   4. A fault fails the rows of the behaviors that it breaks or needs, and no other. This must hold for 95% of them.
+  5. No check panics.
 
 Law 1 covers every fault. It starts with the check that is stored for each, and searches only if that misses.
 The other laws run on a sample, or whole with --shard. A shard also disables optional features, which must cause no unrelated
@@ -81,7 +82,7 @@ failure, and lists the faults that each declared value hides.
 	cmd.Flags().StringVar(&f.scorecardFile, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
 	cmd.Flags().StringVar(&f.cheapestChecksFile, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
-	cmd.Flags().IntVar(&f.faultSampleSize, "sample", 5, "number of faults for law 2, for laws 3 and 4, and that --complete runs against every check")
+	cmd.Flags().IntVar(&f.faultSampleSize, "sample", 5, "number of faults for law 2, for laws 3 and 4, for law 5, and that --complete runs against every check")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed of the sample and of the second faults")
 	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
 	cmd.Flags().BoolVar(&f.listFaults, "list", false, "list the faults with the requirements that they break, and exit")
@@ -222,7 +223,9 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool
 		return nil
 	}
 	o.Lenient, o.Strict = selftest.Shuffled(selftest.Lenient(o.Faults), f.seed), selftest.Shuffled(selftest.Strict(o.Faults), f.seed)
+	o.Swept = selftest.Shuffled(o.Faults, f.seed)
 	if fullTest && f.shard == "" {
+		o.Swept = o.Swept[:min(f.faultSampleSize, len(o.Swept))]
 		o.Lenient, o.Strict = o.Lenient[:min(f.faultSampleSize, len(o.Lenient))], o.Strict[:min(f.faultSampleSize, len(o.Strict))]
 	}
 	return nil

@@ -232,9 +232,6 @@ func (run *rowRun) expectedResult(p *steps.Probe, from candidate.Client) check.W
 		steps.KindDropped:  func(...candidate.Pod) check.Want { return check.Dropped() },
 		steps.KindHealth:   func(...candidate.Pod) check.Want { return check.HTTPStatus(p.Status) },
 	}[p.Kind](pods...)
-	if !want.Silent && len(pods) > 0 && len(pods) < len(run.backendNumbers) { // only some backends may respond, so send enough requests to detect a wrong one
-		want.Shots = max(want.Shots, kit.OnlyBy(len(run.backendNumbers)).Shots)
-	}
 	if p.Unused != (steps.Unused{}) { // send only one request to an unused port, because each may last until its timeout
 		want.Shots = 1
 	}

@@ -130,6 +130,7 @@ func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenari
 	complete := st.tally.passedProbes > 0 && st.tally.unfinishedScenarios == 0
 	disturbed := st.unrelatedTraffic.findings(ctx)
 	if len(findings) > 0 {
+		st.net.VerifyWrites()
 		check.FailWith(complete, append(st.diagnose(ctx, findings), disturbed...)...)
 	} else if len(disturbed) > 0 {
 		check.FailWith(complete, disturbed...)

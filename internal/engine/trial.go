@@ -182,6 +182,8 @@ func (tb *testbed) newViolationFinder(out *oracle.Outcome, probe *candidate.Prob
 				answers[i].Status = o.HTTP.Code
 			}
 		}
+		// The first wrong answer names the requirement, which must not depend on the order in which the proxy chose the backends.
+		slices.SortFunc(answers, func(a, b oracle.Answer) int { return a.Backend - b.Backend })
 		return out.Violation(answers, complete)
 	}
 }

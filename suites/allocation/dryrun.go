@@ -17,8 +17,9 @@ import (
 var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunCreateKeepsNothing, "stores no Service and reserves neither the clusterIP nor the nodePort on a dry-run create", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := ranges.NodePorts(createWithFreeNodePort(ctx, cp))[0]
-			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
+			port, _ := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
+				return cp.Create(ctx, check.Service("tried", requestingNodePort(port)), check.DryRun())
+			})
 			ip := freeClusterIP(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), requestingNodePort(port))
 			Expect(retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })).To(check.BeAccepted())

@@ -32,13 +32,14 @@ type releasingUpdate struct {
 
 const (
 	concurrentUpdaterCount = 4
-	// updateRounds is the maximum number of rounds of concurrent updates. With 60, a bug that shows in 10% of rounds is missed in 0.2% of runs.
-	updateRounds = 60
 	// updateRoundsIfBugKnown replaces updateRounds if the server is already known to release an IP or port twice under concurrent updates.
 	updateRoundsIfBugKnown = 4
 	// roundsTimeBudget is the time after which no new round starts. It keeps the checks short on a server with high latency.
 	roundsTimeBudget = 20 * time.Second
 )
+
+// updateRounds is the maximum number of rounds of concurrent updates. It finds a race that shows in a tenth of the rounds.
+var updateRounds = check.TrialsUntil(0.1)
 
 // roundsTimeoutOption is a check timeout that is long enough for all rounds of concurrent updates. On a small, busy cluster, a round takes seconds.
 var roundsTimeoutOption = check.Timeout(5 * time.Minute)
@@ -165,11 +166,12 @@ func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, 
 // when it retries an update after a conflict. Rounds with a single updater tell that race apart from a server that always releases twice.
 func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.ControlPlane) {
 	singleRounds, duplicates := 0, 0
+	var duplicate check.Response
 	runSingleRound := func() {
 		singleRounds++
 		third, description := r.runRound(ctx, cp, 1)
 		if third != nil && third.Accepted() {
-			duplicates++
+			duplicate, duplicates = *third, duplicates+1
 			if duplicates > singleUpdaterRounds/2 {
 				Expect(*third, check.Kind(bug.AlwaysReleasedTwice)).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", description)
 			}
@@ -194,7 +196,9 @@ func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.Contr
 	for singleRounds < singleUpdaterRounds && duplicates == 0 && !brief {
 		runSingleRound()
 	}
-	Expect(duplicates, check.Kind(bug.Duplicate)).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.valueName)
+	if duplicates > 0 { // the same wrong result as above, because chance decides which kind of round shows the race
+		Expect(duplicate).To(check.BeRefusedNodePort(), "an update, possibly beside a controller's, released %s twice; a third Service requests it", r.valueName)
+	}
 	check.Record("rounds", "in %d of %d, another Service was allocated %s", conclusive, tried, r.valueName)
 	if conclusive == 0 {
 		check.Abort("no competing client was allocated %s in any of %d rounds", r.valueName, tried)

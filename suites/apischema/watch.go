@@ -35,6 +35,7 @@ func startWatch(ctx context.Context, cp *check.ControlPlane, options metav1.List
 // expectNextEvent waits for the next event, asserts the event type and the Service name, and returns the Service.
 func (w *serviceWatcher) expectNextEvent(kind watch.EventType, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
+	timedOut := check.BeginWait()
 	select {
 	case e, open := <-w.events.ResultChan():
 		if !open {
@@ -45,6 +46,7 @@ func (w *serviceWatcher) expectNextEvent(kind watch.EventType, name string) *cor
 		Expect(string(e.Type)+" "+svc.Name, check.As("the next event of a watch on Services")).To(Equal(string(kind)+" "+name), "the next event")
 		return svc
 	case <-time.After(watchEventTimeout):
+		timedOut("a watch delivered no event")
 		check.As("the next event of a watch on Services").Expected("%s %s", kind, name).Observed("none within %s", watchEventTimeout).
 			Fail(fmt.Sprintf("the watch did not deliver %s %s within %s", kind, name, watchEventTimeout))
 	case <-w.ctx.Done():

@@ -15,7 +15,7 @@ func NotBy(pods ...candidate.Pod) check.Want {
 // AnsweredOften expects every probe to be answered by one of the pods, and sends at least the given number of probes.
 func AnsweredOften(probes int, pods ...candidate.Pod) check.Want {
 	want := check.AnsweredBy(pods...)
-	want.Shots = max(want.Shots, probes)
+	want.Shots, want.Still = max(want.Shots, probes), new(want)
 	return want
 }
 

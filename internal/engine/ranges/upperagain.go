@@ -46,6 +46,7 @@ func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.Control
 	if cp.Simulated() {
 		lag /= 100
 	}
+	timedOut := check.BeginWait()
 	for late, deadline := 0, time.Now().Add(lag); late < upperReleaseCount; {
 		if time.Now().After(deadline) {
 			late++
@@ -55,6 +56,7 @@ func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.Control
 			return netip.Addr{}
 		}
 	}
+	timedOut("dynamic allocation did not notice released addresses")
 	if !cp.Create(ctx, check.Service(cp.Name("control"), check.Unserved(), check.WithClusterIP(f.sequentialAddrs[0].String()))).Accepted() {
 		return netip.Addr{} // the address was not released, which another requirement covers
 	}

@@ -131,13 +131,17 @@ func (p *allocationRange) awaitReleases(ctx context.Context, band []writes.Value
 	if p.cp.Simulated() {
 		limit /= 100
 	}
-	_ = wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) { // after a timeout, the caller reports the wrong band
+	timedOut := check.BeginWait()
+	err := wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) {
 		p.cp.Trial(func() {
 			_, values := p.allocateOnce(ctx, p.dynamicAllocationCases[0])
 			settled = len(values) > 0 && slices.Contains(band, values[0])
 		})
 		return settled, nil
 	})
+	if err != nil { // the caller reports the wrong band
+		timedOut("dynamic allocation did not notice released values")
+	}
 }
 
 // allocateOnce sends a request, deletes its Service again, and returns the response and the Service's values of p's kind (node port, IPv4 or IPv6).

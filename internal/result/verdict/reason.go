@@ -18,6 +18,8 @@ const (
 	Disturbed   Reason = "disturbed"    // an outage, a drain or another client interfered
 	// Precondition means that the check saw a control case or a setup step fail, which a bug elsewhere can cause.
 	Precondition Reason = "precondition"
+	// Panicked means that the check itself panicked. If all its requirements had a result by then, the first of those outcomes has this reason.
+	Panicked Reason = "panicked"
 )
 
 // Reasons for LeftOut.

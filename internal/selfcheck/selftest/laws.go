@@ -22,7 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Trial is the result of testing one rule of the self-test (law 2, 3 or 4 in the package comment) with one injected fault or a pair of faults.
+// Trial is the result of testing one rule of the self-test (laws 2 to 5 in the package comment) with one injected fault or a pair of faults.
 type Trial struct {
 	Law    int      `json:"law"`
 	Faults []string `json:"faults"`

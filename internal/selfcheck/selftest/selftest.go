@@ -1,9 +1,10 @@
-// Package selftest tests the checks by injecting deliberate bugs (faults) into the reference implementation. It enforces four rules, called laws:
+// Package selftest tests the checks by injecting deliberate bugs (faults) into the reference implementation. It enforces five rules, called laws:
 //
 //  1. A run with a fault that breaks a MUST exits 1.
 //  2. A run with a fault that breaks no MUST exits 0.
 //  3. A run with two faults and the baseline of the first exits 1, unless the second adds no failed case.
 //  4. The summary of a run shows as failed the behaviors (spec.Behavior) that its fault breaks or depends on, and no others.
+//  5. No check panics, whatever the faults.
 //
 // A complete self-test also requires that every check fails with some fault. Start at Run.
 package selftest
@@ -45,6 +46,8 @@ type Options struct {
 	// and 4 in the package comment). Seed picks the second faults that each Strict fault is paired with.
 	Lenient, Strict []*fault.Fault
 	Seed            uint64
+	// Swept faults run against every check that they can affect, to find panics (law 5).
+	Swept []*fault.Fault
 	// Without lists the features to disable in the reference, one at a time.
 	Without []string
 	// Lacks lists spec.DataPlaneCapabilities to remove from the reference, to imitate a cluster without them.
@@ -80,7 +83,7 @@ func startSession(ctx context.Context, o Options) (_ context.Context, _ *session
 	ctx, s.workerPool, stop = startWorkers(ctx, o.Worker, o.Parallel)
 	s.coverageRun = sync.OnceValue(func() *jobOutcome { return s.runInParallel(job{Lacks: o.Lacks, Record: true}, s.checks) })
 	s.faultlessRun = s.coverageRun
-	if len(o.Lenient)+len(o.Strict)+len(o.CanFail) == 0 {
+	if len(o.Lenient)+len(o.Strict)+len(o.Swept)+len(o.CanFail) == 0 {
 		s.faultlessRun = sync.OnceValue(func() *jobOutcome { return s.runInParallel(job{Lacks: o.Lacks}, s.checks) })
 	}
 	return ctx, s, stop
@@ -101,6 +104,7 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	forEachConcurrently([]func(){
 		func() { forEachConcurrently(o.Lenient, func(f *fault.Fault) { s.testNonMustFault(ctx, f) }) },
 		func() { forEachConcurrently(o.Strict, func(f *fault.Fault) { s.testMustFault(ctx, f) }) },
+		func() { forEachConcurrently(o.Swept, func(f *fault.Fault) { s.testNoPanic(ctx, f) }) },
 		func() { forEachConcurrently(o.Without, func(feature string) { s.testWithoutFeature(ctx, feature) }) },
 		func() { forEachConcurrently(o.Declarations, func(d spec.Declarable) { s.testDeclaredValues(ctx, d) }) },
 		func() { forEachConcurrently(o.Audited, func(f *fault.Fault) { s.verifyUnaffectedChecksPass(ctx, f) }) },

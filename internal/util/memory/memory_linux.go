@@ -1,4 +1,4 @@
-// Package memory tells how much memory new processes can use, and for how long processes have waited for memory.
+// Package memory tells how much memory new processes can use, and for how long processes have waited for memory or a CPU.
 package memory
 
 import (

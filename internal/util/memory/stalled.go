@@ -22,6 +22,15 @@ func Stalled() (total time.Duration, ok bool) {
 	return parsePressure(pressure)
 }
 
+// StalledOnCPU is like Stalled, for the time during which some process waited for a CPU. It is unknown for a machine that MirrorPressure follows.
+func StalledOnCPU() (total time.Duration, ok bool) {
+	pressure, err := os.ReadFile("/proc/pressure/cpu")
+	if err != nil || os.Getenv(pressureFileEnvVar) != "" {
+		return 0, false
+	}
+	return parsePressure(pressure)
+}
+
 const pressureFileEnvVar = "CONFORMANCE_MEMORY_PRESSURE"
 
 // MirrorPressure makes Stalled report on another machine, in this process and its children. readPressure returns that machine's

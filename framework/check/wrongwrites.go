@@ -1,0 +1,153 @@
+package check
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// A proxy or controller acts on what the API server has stored. Once that differs from what a traffic check wrote, the check's expectations
+// no longer apply, so it can fail none of their requirements. It may still pass: admission control can change a field that does not matter to it.
+
+// noteWrongWrite records the first difference between what a traffic check wrote and what the API server stored.
+func noteWrongWrite(format string, args ...any) {
+	note(func(l *ledger) {
+		if !current.declared.Traffic || l.wrongWrite != "" || l.writesVerified {
+			return
+		}
+		l.wrongWrite = "the API server did not do what the check asked: " + fmt.Sprintf(format, args...)
+		current.result.Evidence = append(current.result.Evidence, Evidence{Name: "wrong write", Value: l.wrongWrite})
+		for i := range l.findings {
+			l.findings[i].precedesWrongWrite = true
+		}
+	})
+}
+
+// noteWrongProxyInput compares the other inputs of a proxy, about which package writes reports no violation. The parameter old is nil if it is unknown.
+func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created bool) {
+	if !x.cp.traffic {
+		return
+	}
+	if duplicates := x.seenDuplicates(); len(duplicates) > 0 {
+		noteWrongWrite("%s is allocated to both %s and %s", duplicates[0].value, duplicates[0].first, duplicates[0].second)
+	}
+	if old == nil && !created {
+		return
+	}
+	w, err := x.request().Resolve(old)
+	if err != nil {
+		return
+	}
+	// A server may drop all ports of an ExternalName Service.
+	if got, want := len(now.Spec.Ports), len(w.Requested.Spec.Ports); got < want && !x.isStatusSubresource && (got > 0 || now.Spec.Type != corev1.ServiceTypeExternalName) {
+		noteWrongWrite("Service %s has %d of %d ports", now.Name, got, want)
+		noteLostValue()
+	}
+	if class := now.Spec.LoadBalancerClass; class != nil && writes.Provisioned(&w.Requested.Spec) && !admission().Restricts(candidate.DefaultClass) {
+		noteWrongWrite("Service %s has the loadBalancerClass %s, which nobody set", now.Name, *class)
+	}
+	if old == nil || providerMayHandle(old) || providerMayHandle(now) { // a provider writes metadata and status at any time
+		return
+	}
+	for _, key := range metadataKeys(old) {
+		if !x.isStatusSubresource && !slices.Contains(metadataKeys(w.Requested), key) && slices.Contains(metadataKeys(now), key) {
+			noteWrongWrite("Service %s still has the %s", now.Name, key)
+		}
+	}
+	var want []string
+	if x.isStatusSubresource {
+		want = ingressIPs(w.Requested)
+	} else if now.Spec.Type == corev1.ServiceTypeLoadBalancer {
+		want = ingressIPs(old)
+	}
+	if got := ingressIPs(now); !slices.Equal(want, got) {
+		noteWrongWrite("status.loadBalancer.ingress of Service %s: expected %v, observed %v", now.Name, want, got)
+	}
+}
+
+// noteIgnoredFinalizer is called when a DELETE has removed a Service at once. A provider may have removed its own finalizer before.
+func (x *serviceRequest) noteIgnoredFinalizer() {
+	if svc := x.serviceBeforeRequest.stored; svc != nil && slices.ContainsFunc(svc.Finalizers, func(name string) bool { return name != candidate.BalancerCleanup }) {
+		noteWrongWrite("Service %s is gone, although it had the finalizers %v", svc.Name, svc.Finalizers)
+	}
+}
+
+func providerMayHandle(svc *corev1.Service) bool {
+	return svc.Spec.Type == corev1.ServiceTypeLoadBalancer && ptr.Deref(svc.Spec.LoadBalancerClass, "") != NoLoadBalancerClass
+}
+
+func metadataKeys(svc *corev1.Service) (keys []string) {
+	for kind, names := range map[string][]string{"label ": slices.Collect(maps.Keys(svc.Labels)), "annotation ": slices.Collect(maps.Keys(svc.Annotations)), "finalizer ": svc.Finalizers} {
+		for _, name := range names {
+			keys = append(keys, kind+name)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// ingressIPs returns the load balancer IPs of a Service that a proxy serves.
+func ingressIPs(svc *corev1.Service) (ips []string) {
+	for _, in := range svc.Status.LoadBalancer.Ingress {
+		if in.IP != "" && ptr.Deref(in.IPMode, corev1.LoadBalancerIPModeVIP) == corev1.LoadBalancerIPModeVIP {
+			ips = append(ips, in.IP)
+		}
+	}
+	return ips
+}
+
+// VerifyWrites ends the check as inconclusive if the API server has stored one of its Services wrongly. That would happen anyway when the check fails.
+// Call VerifyWrites before diagnosing a failure, so that the failure stands whatever becomes of the writes of the diagnosis.
+func (n *Network) VerifyWrites() {
+	ginkgo.GinkgoHelper()
+	var wrong string
+	note(func(l *ledger) { wrong, l.writesVerified = l.wrongWrite, true })
+	if wrong != "" {
+		Abort("%s", wrong)
+	}
+}
+
+func noteLostValue() { note(func(l *ledger) { l.lostValue = true }) }
+
+// endIfValueLost ends the check as inconclusive if the API server has dropped a port or field that the check set. The check may read it back, and
+// even a pass would not be about the Service that it meant.
+func endIfValueLost() {
+	ginkgo.GinkgoHelper()
+	var lost bool
+	var wrong string
+	note(func(l *ledger) { lost, wrong = l.lostValue, l.wrongWrite })
+	if lost && wrong != "" {
+		Abort("%s", wrong)
+	}
+}
+
+// blameWrongWrite discards the failures of the data plane that followed a wrong write, and returns how the check then ended.
+func (r *running) blameWrongWrite(end Outcome) Outcome {
+	if r.wrongWrite == "" {
+		return end
+	}
+	dropped := r.dropDataPlaneFindings(func(f *Finding) bool { return !f.precedesWrongWrite })
+	failed := end.State == verdict.Violated && slices.ContainsFunc(r.requirementsUnderTest(), inDataPlane)
+	if failed || end.State == verdict.Held && dropped || end.Reason == verdict.Precondition {
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.wrongWrite}
+	}
+	return end
+}
+
+// dropDataPlaneFindings discards the selected findings, except those about the API server, and reports whether there were any.
+func (r *running) dropDataPlaneFindings(selected func(*Finding) bool) bool {
+	count := len(r.findings)
+	r.findings = slices.DeleteFunc(r.findings, func(f Finding) bool { return inDataPlane(f.Requirement) && selected(&f) })
+	return len(r.findings) < count
+}
+
+func inDataPlane(id spec.ID) bool { return spec.Default().Get(id).Area == spec.Proxy }
