@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 type recordingT struct {
@@ -29,7 +30,7 @@ func (o *recordingT) hasState(failed, skip bool) bool { return o.failed == faile
 func TestAssessmentsTellEveryVerdict(t *testing.T) {
 	const must, should, name = spec.APIPortNamesUnique, spec.AllocNodePortRandom, "the check"
 	unmet := &check.Failure{Message: "expected 1, observed 2", Location: "a.go:1"}
-	deviation := report.Expectations{Deviations: []report.Expectation{{Requirement: must, Reason: "it never did"}}}
+	deviation := report.Expectations{Deviations: []report.Expectation{{Requirement: must, Reason: "it never did", Own: true}}}
 	for about, c := range map[string]struct {
 		id              spec.ID
 		result          check.Result
@@ -45,7 +46,7 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 		"not judged":          {id: must, result: check.Result{Verdict: check.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not tested: it takes long (needs --slow)"},
 		"not applicable":      {id: must, result: check.Result{Verdict: check.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
 		"unknown":             {id: must, result: check.Result{Verdict: check.Unknown, Reason: "connection refused"}, failed: true, want: "there is a problem in the test environment: connection refused"},
-		"interrupted":         {id: must, result: check.Result{Verdict: check.Unknown, Reason: check.Interrupted}, failed: true, want: "the run was interrupted"},
+		"interrupted":         {id: must, result: check.Result{Verdict: check.Unknown, Outcomes: []check.Outcome{{Requirement: must, State: verdict.Inconclusive, Reason: verdict.Interrupted}}}, failed: true, want: "the run was interrupted"},
 		"undecided":           {id: must, result: check.Result{Verdict: check.NonConformant, Requirements: []spec.ID{should}, Failure: &check.Failure{Message: "no", Violated: []spec.ID{should}, Undecided: []spec.ID{must}}}, failed: true, want: "the check stopped at an earlier failed assertion: no"},
 		"it did not run":      {id: must, result: check.Result{Check: "another", Verdict: check.Conformant}, failed: true, want: "the run has no result"},
 		"it no longer ran":    {id: must, result: check.Result{Check: "another", Verdict: check.Conformant}, run: report.Run{Interrupted: true}, failed: true, want: "interrupted before this check"},
