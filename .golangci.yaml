@@ -61,14 +61,14 @@ linters:
           files: ["**/framework/candidate/**"]
           allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/testutil/leaktest]
           deny: *everything
-        # The groups of internal/, from the lowest. Only tests import testutil.
-        group-util:
+        # From the lowest layer. Of framework/, internal/ imports only spec, candidate, check and the allocator's contract.
+        util:
           list-mode: lax
           files: ["**/internal/util/**", "!$test"]
           allow:
             - github.com/service-conformance/conformance/internal/util
           deny: *everything
-        group-result:
+        result:
           list-mode: lax
           files: ["**/internal/result/**", "!$test"]
           allow:
@@ -77,7 +77,7 @@ linters:
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/result
           deny: *everything
-        group-model:
+        model:
           list-mode: lax
           files: ["**/internal/model/**", "!$test"]
           allow:
@@ -86,79 +86,88 @@ linters:
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/model
           deny: *everything
-        group-engine:
-          list-mode: lax
-          files: ["**/internal/engine/**", "!$test"]
-          allow:
-            - github.com/service-conformance/conformance/framework/spec
-            - github.com/service-conformance/conformance/framework/candidate
-            - github.com/service-conformance/conformance/framework/check
-            - github.com/service-conformance/conformance/internal/util
-            - github.com/service-conformance/conformance/internal/result
-            - github.com/service-conformance/conformance/internal/model
-            - github.com/service-conformance/conformance/internal/engine
-          deny: *everything
-        group-tier:
-          list-mode: lax
-          files: ["**/internal/tier/**", "!$test"]
-          allow:
-            - github.com/service-conformance/conformance/framework/spec
-            - github.com/service-conformance/conformance/framework/candidate
-            - github.com/service-conformance/conformance/framework/reference
-            - github.com/service-conformance/conformance/internal/util
-            - github.com/service-conformance/conformance/internal/tier
-          deny: *everything
-        group-report:
-          list-mode: lax
-          files: ["**/internal/report/**", "!$test"]
-          allow:
-            - github.com/service-conformance/conformance/framework/spec
-            - github.com/service-conformance/conformance/framework/candidate
-            - github.com/service-conformance/conformance/framework/words
-            - github.com/service-conformance/conformance/internal/util
-            - github.com/service-conformance/conformance/internal/result
-            - github.com/service-conformance/conformance/internal/report
-          deny: *everything
-        group-run:
-          list-mode: lax
-          files: ["**/internal/run/**", "!$test"]
-          allow:
-            - github.com/service-conformance/conformance/framework/
-            - github.com/service-conformance/conformance/internal/util
-            - github.com/service-conformance/conformance/internal/result
-            - github.com/service-conformance/conformance/internal/model
-            - github.com/service-conformance/conformance/internal/tier
-            - github.com/service-conformance/conformance/internal/report
-            - github.com/service-conformance/conformance/internal/run
-          deny: *everything
-        group-selfcheck:
-          list-mode: lax
-          files: ["**/internal/selfcheck/**", "!$test"]
-          allow:
-            - github.com/service-conformance/conformance/framework/
-            - github.com/service-conformance/conformance/internal/util
-            - github.com/service-conformance/conformance/internal/result
-            - github.com/service-conformance/conformance/internal/model
-            - github.com/service-conformance/conformance/internal/tier
-            - github.com/service-conformance/conformance/internal/report
-            - github.com/service-conformance/conformance/internal/run
-            - github.com/service-conformance/conformance/internal/selfcheck
-          deny: *everything
-        group-testutil:
-          list-mode: lax
-          files: ["$all", "!$test", "!**/internal/testutil/**"]
-          deny:
-            - {pkg: github.com/service-conformance/conformance/internal/testutil, desc: only tests may import it}
         check:
           list-mode: lax
           files: ["**/framework/check/**", "!$test"]
           allow:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
-            - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/framework/check
+          deny: *everything
+        tier:
+          list-mode: lax
+          files: ["**/internal/tier/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/framework/reference/allocator
+            - github.com/service-conformance/conformance/internal/tier
+          deny: *everything
+        engine:
+          list-mode: lax
+          files: ["**/internal/engine/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/engine
+          deny: *everything
+        report:
+          list-mode: lax
+          files: ["**/internal/report/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/report
+          deny: *everything
+        run:
+          list-mode: lax
+          files: ["**/internal/run/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/tier
+            - github.com/service-conformance/conformance/internal/report
+            - github.com/service-conformance/conformance/internal/run
+          deny: *everything
+        selfcheck:
+          list-mode: lax
+          files: ["**/internal/selfcheck/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/tier/reference
+            - github.com/service-conformance/conformance/internal/report
+            - github.com/service-conformance/conformance/internal/run
+            - github.com/service-conformance/conformance/internal/selfcheck
+          deny: *everything
+        cli:
+          list-mode: lax
+          files: ["**/internal/cli/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/
+            - github.com/service-conformance/conformance/suites/
           deny: *everything
         suites:
           list-mode: lax
@@ -166,56 +175,50 @@ linters:
           allow:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
-            - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/engine
             - github.com/service-conformance/conformance/suites/
           deny: *everything
-        apiservers:
+        library:
           list-mode: lax
-          files: ["**/internal/tier/apiservers/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/util/plaintext]
-          deny: *everything
-        differential:
-          list-mode: lax
-          files: ["**/internal/selfcheck/differential/*.go", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/candidate/apiclient, github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/yamlfile, github.com/service-conformance/conformance/internal/util/shrink]
-          deny: *everything
-        differential-planes:
-          list-mode: lax
-          files: ["**/internal/selfcheck/differential/dns/**", "**/internal/selfcheck/differential/pair/**", "**/internal/selfcheck/differential/traffic/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/selfcheck/differential/pair, github.com/service-conformance/conformance/internal/selfcheck/differential/random]
-          deny: *everything
-        scenario:
-          list-mode: lax
-          files: ["**/internal/model/scenario/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/steps, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/util/wholefile, github.com/service-conformance/conformance/internal/util/shrink]
-          deny: *everything
-        tiers:
-          list-mode: lax
-          files: ["**/framework/reference/**", "**/internal/tier/lab/**", "**/framework/cluster/**", "**/framework/kindcluster/**", "**/internal/tier/agent/**", "**/internal/tier/traffic/**", "!$test"]
+          files: ["**/framework/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: a tier knows no suite}
-            - {pkg: github.com/service-conformance/conformance/framework/check, desc: a tier knows no check}
-            - {pkg: github.com/service-conformance/conformance/framework/report, desc: a tier knows no report}
-            - {pkg: github.com/service-conformance/conformance/framework/runner, desc: a tier does not run checks}
-            - {pkg: github.com/service-conformance/conformance/internal/run/clusterrun, desc: a tier does not run checks}
+            - {pkg: github.com/service-conformance/conformance/suites, desc: "users import the suites"}
+            - {pkg: github.com/service-conformance/conformance/internal/cli, desc: "the library has no commands"}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: "the library has no lab"}
+        testutil:
+          list-mode: lax
+          files: ["$all", "!$test", "!**/internal/testutil/**"]
+          deny:
+            - {pkg: github.com/service-conformance/conformance/internal/testutil, desc: "only tests may import it"}
+        e2e-framework:
+          list-mode: lax
+          files: ["$all", "!**/framework/e2e/**"]
+          deny:
+            - {pkg: sigs.k8s.io/e2e-framework, desc: "only framework/e2e knows e2e-framework"}
+            - {pkg: github.com/service-conformance/conformance/framework/e2e, desc: "it is for users, and the program stays without e2e-framework"}
+        pipeline:
+          list-mode: lax
+          files: ["**/internal/run/pipeline/**", "**/internal/run/runner/**", "**/framework/gotest/**", "!$test"]
+          deny:
+            - {pkg: github.com/service-conformance/conformance/internal/tier, desc: "the caller provides the tier"}
         reference:
           list-mode: lax
-          files: ["**/framework/reference/**"]
+          files: ["**/internal/tier/reference/**"]
           deny:
-            - {pkg: k8s.io/kubernetes, desc: the reference is an independent reading of the specification}
-            - {pkg: k8s.io/apiserver, desc: the reference is an independent reading of the specification}
-            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: no tier knows another one}
-            - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: no tier knows another one}
-            - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: no tier knows another one}
-        others:
+            - {pkg: k8s.io/kubernetes, desc: "the reference is an independent reading of the specification"}
+            - {pkg: k8s.io/apiserver, desc: "the reference is an independent reading of the specification"}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: "no tier knows another one"}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/cluster, desc: "no tier knows another one"}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/kindcluster, desc: "no tier knows another one"}
+        real-tiers:
           list-mode: lax
-          files: ["**/internal/tier/lab/**", "**/framework/cluster/**", "**/framework/kindcluster/**", "**/internal/tier/agent/**", "**/internal/tier/traffic/**", "!$test"]
+          files: ["**/internal/tier/lab/**", "**/internal/tier/cluster/**", "**/internal/tier/kindcluster/**", "**/internal/tier/agent/**", "**/internal/tier/traffic/**", "**/internal/tier/apiservers/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/framework/reference, desc: no tier knows another one}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/reference, desc: "no tier knows another one"}
             - {pkg: k8s.io/kubernetes, desc: "its programs are run, and its code is not linked"}
         # The rooms of the lab, from the lowest: each imports only those before it.
         lab-process:
@@ -263,61 +266,6 @@ linters:
           files: ["**/internal/tier/lab/*.go", "!$test"]
           deny:
             - {pkg: github.com/service-conformance/conformance/internal/tier/lab/standing, desc: a room of the lab imports only lower ones}
-        report:
-          list-mode: lax
-          files: ["**/framework/report/**", "**/framework/runner/**", "**/framework/words/**", "!$test"]
-          deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
-            - {pkg: github.com/service-conformance/conformance/framework/reference, desc: only internal/cli knows the tiers}
-            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: only internal/cli knows the tiers}
-            - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: only internal/cli knows the tiers}
-            - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: only internal/cli knows the tiers}
-        pipeline:
-          list-mode: lax
-          files: ["**/internal/run/pipeline/**", "**/internal/run/durations/**", "**/internal/cli/options/**", "**/internal/model/hazard/**", "**/framework/gotest/**", "!$test"]
-          allow:
-            - github.com/service-conformance/conformance/framework/spec
-            - github.com/service-conformance/conformance/framework/candidate
-            - github.com/service-conformance/conformance/framework/check
-            - github.com/service-conformance/conformance/framework/runner
-            - github.com/service-conformance/conformance/framework/report
-            - github.com/service-conformance/conformance/internal/run/pipeline
-            - github.com/service-conformance/conformance/internal/run/durations
-            - github.com/service-conformance/conformance/internal/run/milestones
-            - github.com/service-conformance/conformance/internal/run/catches
-            - github.com/service-conformance/conformance/internal/run/quick
-            - github.com/service-conformance/conformance/internal/util/plaintext
-            - github.com/service-conformance/conformance/internal/util/redact
-            - github.com/service-conformance/conformance/internal/util/yamlfile
-          deny: *everything
-        clusterrun:
-          list-mode: lax
-          files: ["**/internal/run/clusterrun/**", "!$test"]
-          deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
-            - {pkg: github.com/service-conformance/conformance/framework/reference, desc: it is about clusters}
-            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: it is about clusters}
-        e2e:
-          list-mode: lax
-          files: ["**/framework/e2e/**", "!$test"]
-          deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: users import the suites}
-            - {pkg: github.com/service-conformance/conformance/framework/reference, desc: it is about clusters}
-            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: it is about clusters}
-        e2e-framework:
-          list-mode: lax
-          files: ["$all", "!**/framework/e2e/**"]
-          deny:
-            - {pkg: sigs.k8s.io/e2e-framework, desc: only framework/e2e knows e2e-framework}
-            - {pkg: github.com/service-conformance/conformance/framework/e2e, desc: "it is for users, and the program stays without e2e-framework"}
-        selftest:
-          list-mode: lax
-          files: ["**/internal/selfcheck/selftest/**", "!$test"]
-          deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
-            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: the self-test is about the reference}
-            - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: the self-test is about the reference}
-            - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: the self-test is about the reference}
     errcheck:
       exclude-functions:
         # Output for people: there is nobody to tell that standard output is gone.
@@ -377,9 +325,6 @@ linters:
       # The core/v1 Endpoints that the project serves and watches are deprecated, and part of the specification all the same.
       - linters: [staticcheck]
         text: "SA1019: .*v1\\.Endpoint(s|Subset) is deprecated"
-      # These packages are deprecated for users, not for this module.
-      - linters: [staticcheck]
-        text: "SA1019: .*service-conformance/conformance/framework/.* is deprecated: This package is an implementation detail"
       # A function that is called twice is compared with itself on purpose.
       - path: _test\.go
         linters: [staticcheck]

@@ -6,9 +6,9 @@ import (
 
 	"sigs.k8s.io/e2e-framework/support"
 
-	"github.com/service-conformance/conformance/framework/cluster"
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // Command is a cluster provider that runs the user's commands to create and delete a cluster, like --cluster-command

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/e2e"
-	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 func useTempDir(t *testing.T) string {

@@ -16,10 +16,10 @@ import (
 	"sigs.k8s.io/e2e-framework/pkg/features"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/framework/gotest"
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
 
 // The keys of the labels on each e2e-framework feature. A feature is named after the ID of its requirement.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/service-conformance/conformance/framework/e2e"
 	"github.com/service-conformance/conformance/framework/gotest"
-	"github.com/service-conformance/conformance/framework/reference/apiserver"
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/run/runner"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"

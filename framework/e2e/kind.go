@@ -12,7 +12,7 @@ import (
 
 	"sigs.k8s.io/e2e-framework/support"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // Kind is a cluster provider that creates kind clusters in the same way as --tier kind. It uses kind as a library, so

@@ -11,8 +11,8 @@ import (
 
 	"sigs.k8s.io/e2e-framework/support"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // This asserts at compile time that any e2e-framework provider that loads images can be passed to kindcluster.CreateWith.

@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/e2e-framework/pkg/envfuncs"
 
 	"github.com/service-conformance/conformance/framework/e2e"
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // userKubeconfigEnvVar, if set to the path of a kubeconfig, makes this binary run as a user's e2e test against that cluster.

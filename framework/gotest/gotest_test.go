@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference"
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/run/runner"
+	"github.com/service-conformance/conformance/internal/tier/reference"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 
 	_ "github.com/service-conformance/conformance/suites/allocation"
 )

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
-	"github.com/service-conformance/conformance/internal/tier/workload"
+	"github.com/service-conformance/conformance/internal/tier/reference"
+	"github.com/service-conformance/conformance/internal/tier/reference/workload"
 
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"

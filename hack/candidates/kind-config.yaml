@@ -7,7 +7,7 @@ nodes:
 - {role: worker, labels: {topology.kubernetes.io/zone: zone-a}}
 - {role: worker, labels: {topology.kubernetes.io/zone: zone-b}}
 
-# The rest only saves CPU time, as in framework/kindcluster/tuning.go.
+# The rest only saves CPU time, as in internal/tier/kindcluster/tuning.go.
 kubeadmConfigPatches:
 - "{kind: KubeletConfiguration, localStorageCapacityIsolation: false}"
 - "{kind: InitConfiguration, nodeRegistration: {kubeletExtraArgs: {housekeeping-interval: 1h}}}"

@@ -19,11 +19,11 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential"
 	"github.com/service-conformance/conformance/internal/tier/lab"
 	"github.com/service-conformance/conformance/internal/tier/lab/controlplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 )
 
 func main() {

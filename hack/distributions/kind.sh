@@ -69,7 +69,7 @@ networking: {serviceSubnet: ${SERVICE_CIDR:-$cidr}}
 nodes: [{role: control-plane}, {role: worker}, {role: worker}]
 kubeadmConfigPatches:
 - "{kind: KubeletConfiguration, maxPods: ${max_pods:-110}}"
-# The rest only saves CPU time, as in framework/kindcluster/tuning.go.
+# The rest only saves CPU time, as in internal/tier/kindcluster/tuning.go.
 - "{kind: KubeletConfiguration, localStorageCapacityIsolation: false}"
 - "{kind: JoinConfiguration, nodeRegistration: {kubeletExtraArgs: {housekeeping-interval: 1h}}}"
 - "{kind: ClusterConfiguration, etcd: {local: {dataDir: /tmp/etcd}}, controllerManager: {extraArgs: {leader-elect: 'false'}}, scheduler: {extraArgs: {leader-elect: 'false'}}}"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 func TestOnlyDeviationsThatAreListedAsIntermittentMayDiffer(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 //go:embed bugs.yaml

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // minScriptShare is the fraction of faults that must have a script. minProvenShare is the fraction of scripts that must reproduce their fault.

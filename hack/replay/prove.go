@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 type scriptVerifier struct {

@@ -5,11 +5,11 @@ import (
 	"os"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/run/runner"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 const figuresStartMarker, figuresEndMarker = "<!-- figures: written by make generate -->\n", "<!-- end of figures -->"

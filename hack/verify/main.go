@@ -12,18 +12,18 @@ import (
 	"os"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/run/runner"
 
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/check"
-	_ "github.com/service-conformance/conformance/framework/reference" // declares the faults
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential"
 	"github.com/service-conformance/conformance/internal/selfcheck/parity"
 	"github.com/service-conformance/conformance/internal/selfcheck/publicbugs"
+	_ "github.com/service-conformance/conformance/internal/tier/reference" // declares the faults
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // runWithFaults runs the non-generated checks of the given requirements on the reference implementation, with the given faults injected.

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/run/runner"
+	"github.com/service-conformance/conformance/internal/tier/reference"
 )
 
 // maxShownRequests limits the requests printed for a check, because filling a Service CIDR takes thousands of similar ones.

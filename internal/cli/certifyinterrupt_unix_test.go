@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 func TestAnInterruptedCertificateAdvisesOnlyResume(t *testing.T) {

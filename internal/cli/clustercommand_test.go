@@ -18,7 +18,7 @@ import (
 
 	"github.com/onsi/gomega"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/internal/tier/kindconfig"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 

@@ -17,8 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // imagePlaceholder is the image name in the manifests of fixtures/deploy. Each manifest documents a sed command that replaces it.

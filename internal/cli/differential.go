@@ -9,9 +9,9 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/service-conformance/conformance/framework/reference/apiserver"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 

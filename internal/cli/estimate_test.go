@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // On a large Service CIDR, this check runs alone for minutes. If the time estimate assumed that it ran in parallel, the cluster would seem slow.

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/run/runner"
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/reference"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/tier/reference"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func newExplain() *cobra.Command {

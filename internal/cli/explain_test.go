@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/words"
 )
 
 func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 func TestImageWithWrongUsage(t *testing.T) {

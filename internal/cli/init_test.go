@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 func TestInitWritesAFileThatCertifyAccepts(t *testing.T) {

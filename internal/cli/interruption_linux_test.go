@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // exitTimeout is how long a run may take to end after a signal, with slack for a machine that is busy with other tests.

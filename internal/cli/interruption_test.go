@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // The first signal cancels the context. A forwarded duplicate does not count as a second signal, and a real second

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 func TestWhenAndHowAnInterruptedRunIsCutShort(t *testing.T) {

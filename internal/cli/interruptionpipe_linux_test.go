@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // Ctrl-C on `conformance run | tee log` also ends tee. The fake cluster deletes objects so slowly that the workers are stopped in mid-cleanup.

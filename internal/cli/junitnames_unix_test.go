@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // runAndListJUnitNames runs a command, and returns the names of the checks in its JUnit file.

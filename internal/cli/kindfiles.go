@@ -11,11 +11,11 @@ import (
 
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/quick"
-	"github.com/service-conformance/conformance/internal/tier/kindconfig"
-	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )

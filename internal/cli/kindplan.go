@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // planForThisMachine is planClusters within the resources of the container engine.

@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 

@@ -9,9 +9,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // kube-apiserver leaks the node port of an interrupted update. That leak must not fail unrelated requirements, nor hide other bugs.
@@ -32,8 +32,8 @@ func TestLeakedNodePorts(t *testing.T) {
 		want         int
 	}{
 		{"one port is left", 0, band - 1, nil, []string{create, update, request, probed}, 0},
-		{"a dry run reserves it", 0, band - 1, []*fault.Fault{fault.DryRunReserves}, []string{create, update}, 1},
-		{"dry runs that reserve ports fail no other check", 0, 0, []*fault.Fault{fault.DryRunReserves}, []string{probed}, 0},
+		{"a dry run reserves it", 0, band - 1, []*fault.Fault{fault.Named("dry-run-reserves")}, []string{create, update}, 1},
+		{"dry runs that reserve ports fail no other check", 0, 0, []*fault.Fault{fault.Named("dry-run-reserves")}, []string{probed}, 0},
 		{"no port of the band can be requested", 0, band, nil, []string{request}, 1},
 		{"the only unused ports have leaked", band - 2, 2, nil, []string{request, probed}, report.ExitUnknown},
 	}) {
@@ -41,7 +41,7 @@ func TestLeakedNodePorts(t *testing.T) {
 			t.Run(c.name+"/"+focus, func(t *testing.T) {
 				faults := fault.Of(c.faults...)
 				if c.leaked > 0 {
-					faults = faults.With(fault.PortRangeDeleteKeeps)
+					faults = faults.With(fault.Named("delete-keeps-node-ports"))
 				}
 				s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: faults})
 				services := s.admin.CoreV1().Services(metav1.NamespaceDefault)
@@ -67,8 +67,8 @@ func TestLeakedNodePorts(t *testing.T) {
 // A rejected create request must not be blamed for addresses that earlier dry runs leaked. If that request does leak, the check must still fail.
 func TestAddressesThatLeakedEarlier(t *testing.T) {
 	t.Parallel()
-	for want, faults := range map[check.Verdict][]*fault.Fault{check.Conformant: nil, check.NonConformant: {fault.RefusedDualStackKeeps}} {
-		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/20,fd00:10:96::/112", faults: fault.Of(fault.DryRunReserves).With(faults...)})
+	for want, faults := range map[check.Verdict][]*fault.Fault{check.Conformant: nil, check.NonConformant: {fault.Named("refused-dual-stack-keeps-address")}} {
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/20,fd00:10:96::/112", faults: fault.Of(fault.Named("dry-run-reserves")).With(faults...)})
 		for range 400 {
 			_, err := s.admin.CoreV1().Services(metav1.NamespaceDefault).Create(t.Context(), check.Service("tried"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 			if err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/internal/tier/reference"
 )
 
 func TestLoadBalancerSettingsAreRead(t *testing.T) {

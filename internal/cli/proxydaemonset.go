@@ -6,8 +6,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/internal/tier/proxyset"
+	"github.com/service-conformance/conformance/internal/tier/cluster/proxyset"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // validateProxyDaemonSet checks --proxy-daemonset. With --tier cluster, the flag is valid only in the child process that tests a kind cluster.

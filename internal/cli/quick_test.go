@@ -10,13 +10,13 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
@@ -110,7 +110,7 @@ func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 func TestASmokeRunCatchesMissingBandsWithASmallSample(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/18", faults: fault.Of(fault.OnePool)}), t.TempDir()
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/18", faults: fault.Of(fault.Named("one-pool"))}), t.TempDir()
 	stdout, stderr, code := runConformance(t, dir, s.arguments("run --smoke --seed 1 --focus alloc-upper-band-first-13")...)
 	stored, err := os.ReadFile(filepath.Join(dir, "conformance-report", "report.json"))
 	if err != nil || code != report.ExitNonConformant || !regexp.MustCompile(`\b100\d dynamically allocated addresses`).Match(stored) {

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/cluster"
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // filesOfPastReleases returns the files that match pattern in each release's directory under testdata/released. Those files are never edited.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )

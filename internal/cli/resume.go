@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/report/bundle"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 func (f *runFlags) loadReportToResume() (err error) {

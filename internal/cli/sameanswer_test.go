@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // rareFaultFlags inject a fault that rarely shows: only one in 256 randomly allocated addresses is wrongly taken from the lower band.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
-	"github.com/service-conformance/conformance/internal/tier/variant"
+	"github.com/service-conformance/conformance/internal/tier/reference/variant"
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/util/redact"
 )
 

@@ -25,8 +25,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // fakeSonobuoy fakes two parts of Sonobuoy: the worker sidecar, which relays progress and waits for the file "done", and the

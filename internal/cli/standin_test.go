@@ -28,12 +28,12 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/cluster"
-	"github.com/service-conformance/conformance/framework/reference/apiserver"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/agent"
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // fakeCluster is a fake cluster served over HTTP, for testing what a run sends. It has the reference API server, three

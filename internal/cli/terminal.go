@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // paletteFor returns colors for a terminal, unless NO_COLOR is set (https://no-color.org).

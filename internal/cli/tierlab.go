@@ -7,11 +7,11 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/observe"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/lab"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"

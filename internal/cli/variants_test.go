@@ -11,13 +11,13 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
-	"github.com/service-conformance/conformance/internal/tier/variant"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
+	"github.com/service-conformance/conformance/internal/tier/reference/variant"
 )
 
 func expectOutput(t *testing.T, dir string, arguments []string, code int, texts ...string) {

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 

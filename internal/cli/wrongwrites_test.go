@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 

@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
 
 // externalResourceDir is a directory with a marker file for each simulated load balancer and listener, which have no Kubernetes API object.

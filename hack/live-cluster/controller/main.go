@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
 
 func main() {

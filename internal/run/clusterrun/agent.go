@@ -13,10 +13,10 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/internal/tier/agent/binary"
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
-	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/cluster"
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // Command prepares a run on clusters that the user's create and teardown commands manage, one for each Service CIDR. The clusters run one at a time,

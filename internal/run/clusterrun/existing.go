@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // Existing prepares a run on the named kind cluster, which is not deleted. An empty serviceCIDR is discovered from the cluster. Existing waits until

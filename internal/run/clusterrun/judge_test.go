@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // childModeVariable, if set, makes the test binary act as the child that tests a cluster. Its arguments are a report directory and a verdict.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // Kind prepares a run that creates a kind cluster for each unit (a cluster's options and checks). Set matrix if the whole run, including other

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // FollowsVariable is the environment variable that makes a child process stop when its standard input closes, which happens when its

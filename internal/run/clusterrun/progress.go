@@ -12,9 +12,9 @@ import (
 	"golang.org/x/term"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // pendingChecks maps the check.DisplayName of each unfinished check of a cluster to the check's expected duration.

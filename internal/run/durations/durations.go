@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // Records holds the durations of checks on kind in milliseconds, keyed by check name and then by Service CIDR. hack/durations records them.

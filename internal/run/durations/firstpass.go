@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/quick"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // Running tracks the checks that are running. It divides elapsed time equally among concurrent checks. The zero value is ready to use.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // Findings is what `conformance init` observed about an implementation: which profiles work, and how it behaves where the specification leaves a choice.

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // Gaps lists the reasons why a certificate for c would be incomplete even if every check passed. If the user has claimed no profile or feature, it

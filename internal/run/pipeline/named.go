@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // emptySelectionErrors returns an error for each --focus pattern and --suite value that selects no check in any shard. It is not an error if a

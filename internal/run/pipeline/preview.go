@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // Preview returns text that gives the expected duration of the run on c, and lists its disruptive effects on the cluster.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // ErrAnotherRun means that the run cannot resume from Config.Earlier, because that report comes from a different run.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // Target is the provisioned implementation that a run tests, with its settings. Either Candidate or Delegate is set; the other fields are optional.

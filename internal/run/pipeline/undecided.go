@@ -1,7 +1,7 @@
 package pipeline
 
 import (
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // Undecided returns the report of a run that could not start. Every check is inconclusive, and has the same name as in a normal run.

@@ -9,8 +9,8 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/internal/tier/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
 )
 
 func checkKindConfigs(ctx context.Context, clusters []kindcluster.Options, local bool) (findings []Finding) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 func TestKindConfigFindings(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
 
 // checkCanAddServiceCIDRs finds out with a dry run whether checks can add ServiceCIDRs of one IP family.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 )
 
 // userAgent is the User-Agent of a script's requests. It gives their writes the same field manager as the original check's writes.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 

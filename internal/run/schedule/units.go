@@ -10,10 +10,10 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/runner"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // Unit is a cluster and the checks that run on it.

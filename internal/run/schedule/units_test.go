@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
 // A later cluster must get the checks that no earlier cluster can run, for lack of traffic nodes or of dual-stack support.

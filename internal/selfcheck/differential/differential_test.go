@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 )
 
 func TestMain(m *testing.M) { os.Exit(leaktest.Run(m)) }

@@ -20,10 +20,10 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/reference/apiserver"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/tier/variant"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
+	"github.com/service-conformance/conformance/internal/tier/reference/variant"
 )
 
 // Plan specifies how one run departs from the plain reference: conforming variations in its behavior (Variants), and interference

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func TestAControllerCanRemoveItsFinalizerFromAServiceThatWasStoredInvalid(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAControllerCanRemoveItsFinalizerFromAServiceThatWasStoredInvalid(t *tes
 			t.Fatal(err)
 		}
 	}
-	s, err := Start(Plan{Admit: true}, fault.Of(fault.ExternalNameAddressed), filepath.Join(t.TempDir(), "kubeconfig"))
+	s, err := Start(Plan{Admit: true}, fault.Of(fault.Named("externalname-addressed")), filepath.Join(t.TempDir(), "kubeconfig"))
 	must(err)
 	t.Cleanup(func() { must(s.Close()) })
 	ctx, services := t.Context(), s.client.CoreV1().Services(metav1.NamespaceSystem)

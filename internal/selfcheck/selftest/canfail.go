@@ -10,10 +10,10 @@ import (
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // candidateFaults holds a check and the faults that could make it fail, the most likely first.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func TestEveryCheckGetsAFaultOrIsNamed(t *testing.T) {

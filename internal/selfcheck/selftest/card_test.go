@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func TestEachBrokenLawFailsTheSelfTest(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // DeclaredValue records which injected faults the checks still catch when the reference declares a non-default choice for an unspecified behavior.

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // run runs a job, and records each check that panics in it (law 5). So the law covers every run of the self-test.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // affectedCheckSet holds the names of the checks that a fault can affect, as recorded in runs without the fault.

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/catches"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // Score records whether any check catches a fault that is injected into the reference implementation.

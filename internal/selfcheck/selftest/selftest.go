@@ -18,11 +18,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/runner"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 // Options select what a self-test covers.

@@ -1,0 +1,171 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file maps the verdicts stored in a report to the six results that users see, such as "passed". See words.Result.
+
+// Results returns r.Requirements, adjusted for display. A requirement whose result is blamed on another failure (blocked) is shown as failed if one of its
+// cases failed, and otherwise as inconclusive. Its BlockedBy field still gives the cause.
+func (r *Report) Results() []RequirementVerdict {
+	all := slices.Clone(r.Requirements)
+	for i := range all {
+		v := &all[i]
+		if v.Verdict != check.Blocked {
+			continue
+		}
+		v.Verdict = check.Unknown
+		if slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool {
+			return len(c.BlockedBy[v.ID]) > 0 && c.ResultOn(v.ID) == check.NonConformant
+		}) {
+			v.Verdict = check.NonConformant
+		}
+	}
+	return all
+}
+
+// ResultsByID returns the output of r.Results, keyed by requirement ID.
+func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
+	return (&Report{Requirements: r.Results()}).ByID()
+}
+
+func (r *Report) idsWithVerdict(v check.Verdict) (ids []spec.ID) {
+	for _, q := range r.Requirements {
+		if q.Verdict == v {
+			ids = append(ids, q.ID)
+		}
+	}
+	return ids
+}
+
+func (r *Report) checksOf(id spec.ID) (all []*CheckVerdict) {
+	for i := range r.Checks {
+		if slices.Contains(r.Checks[i].Requirements, id) {
+			all = append(all, &r.Checks[i])
+		}
+	}
+	return all
+}
+
+// ResultOn is like VerdictOn, but where that returns Blocked (blamed on another failure), it returns the verdict that the check itself reported.
+func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
+	if on := c.VerdictOn(id); on != check.Blocked {
+		return on
+	}
+	return c.found().VerdictOn(id)
+}
+
+// ResultCounts counts Results by verdict. Claimed requirements that the run did not select or start are counted as not tested.
+func (r *Report) ResultCounts() Counts {
+	n := r.countResults(func(RequirementVerdict) bool { return true })
+	n.NotJudged += len(r.verdictsWithoutResults())
+	return n
+}
+
+func (r *Report) countResults(member func(RequirementVerdict) bool) (n Counts) {
+	for _, v := range r.Results() {
+		if member(v) {
+			n.add(v.Verdict, v.KnownDeviation)
+		}
+	}
+	return n
+}
+
+func (r *Report) mustCounts() Counts {
+	return r.countResults(func(v RequirementVerdict) bool { return v.Level == spec.Must })
+}
+
+// ProfileResults returns r.Profiles, but counts each blocked requirement as either failed or inconclusive.
+func (r *Report) ProfileResults() []ProfileVerdict {
+	all := slices.Clone(r.Profiles)
+	for i := range all {
+		n := &all[i].Requirements
+		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && r.countsToward(all[i].Profile, &v) }).NonConformant
+		n.NonConformant, n.Unknown, n.Blocked = n.NonConformant+failed, n.Undecided()-failed, 0
+		n.NotApplicable = r.NotApplicableOf(all[i].Profile)
+	}
+	return all
+}
+
+// Result is the result of the profile, qualified if it passed only in part.
+func (p ProfileVerdict) Result() words.Phrase { return qualifiedResult(p.Verdict) }
+
+func qualifiedResult(v check.Verdict) words.Phrase {
+	if v == InPart {
+		return words.Say("in-part", words.Result(v))
+	}
+	return words.Result(v)
+}
+
+// Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from r.Verdict if nothing was tested, or if
+// the run exits with an error although no check failed.
+func (r *Report) Conclusion() check.Verdict {
+	switch code := r.ExitCode(); {
+	case code != ExitConformant && code != ExitNonConformant:
+		return check.Unknown
+	case code != verdict.Verdict(r.Verdict).ExitCode():
+		return check.NonConformant
+	}
+	return r.Verdict
+}
+
+// isPassedQuickRun reports whether this is a --quick run that passed all six headline behaviors (spec.Behaviors), such as traffic policies.
+func (r *Report) isPassedQuickRun() bool {
+	return r.Selection != nil && r.Selection.Quick && r.Conclusion() == InPart && r.PassesEveryBehavior()
+}
+
+func (r *Report) headline() words.Phrase {
+	if r.isPassedQuickRun() {
+		return words.Say("all-six-behaviors-passed")
+	}
+	return words.Named(string(r.Conclusion()))
+}
+
+// grounds returns a short phrase that explains the run's verdict, such as how many MUST requirements failed.
+func (r *Report) grounds() words.Phrase {
+	n := r.mustCounts()
+	tested := n.Decided() + n.Unknown
+	switch v := r.Conclusion(); {
+	case v == InPart && len(r.retryItems()) > 0:
+		return words.Say("grounds-retried", words.Count("n-checks", len(r.retryItems())))
+	case r.isPassedQuickRun():
+		return words.Say("grounds-quick")
+	case v == InPart && r.Selection != nil && r.Selection.MergedRuns > 0:
+		return words.Say("grounds-merged")
+	case v == InPart && r.Selection != nil && r.Selection.Smoke:
+		return words.Say("grounds-smoke")
+	case v == InPart:
+		return words.Say("grounds-in-part")
+	case v == AsExpected:
+		return words.Say("grounds-expected")
+	case v == Unlisted:
+		return words.Count("grounds-unexpected", len(r.UnexpectedPasses))
+	case v == check.Conformant && n.KnownDeviations > 0:
+		return words.Say("grounds-known", n.Conformant, tested)
+	case v == check.Conformant:
+		return words.Say("grounds-passed")
+	case v == check.NonConformant && n.Unexcused() > 0:
+		return words.Say("grounds-failed", n.Unexcused(), words.Count("n-tested-musts", tested))
+	case r.Interrupted:
+		return words.Say("grounds-interrupted")
+	case len(r.Ended) > 0:
+		return words.Say("grounds-ended")
+	case n.Unknown > 0:
+		return words.Say("grounds-undecided", n.Unknown, words.Count("n-tested-musts", tested))
+	case len(r.Objections) > 0 && r.Objections[0].Reason == verdict.SetupFailed:
+		return words.Say("grounds-set-up")
+	case len(r.Objections) > 0 && r.Objections[0].Reason == verdict.Undecided:
+		return words.Say("grounds-untested-part")
+	case len(r.Objections) > 0:
+		return words.Say("grounds-required")
+	case tested == 0:
+		return words.Say("grounds-nothing")
+	}
+	return words.Say("grounds-incomplete")
+}

@@ -1,0 +1,113 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2/formatter"
+	"github.com/onsi/ginkgo/v2/ginkgo/command"
+	ginkgorun "github.com/onsi/ginkgo/v2/ginkgo/run"
+
+	"github.com/service-conformance/conformance/internal/run/runner/remote"
+	"github.com/service-conformance/conformance/internal/util/scratch"
+)
+
+// runParallel lets Ginkgo's own runner start this binary as its workers. The candidate stays here. The workers reach it
+// over loopback and send their results the same way. again are names of checks that run a second time; nil runs all
+// that are selected.
+func runParallel(ctx context.Context, o Options, again []string) error {
+	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again, Batch: o.batch, Round: o.round,
+		AskFailed: o.Failed != nil, failed: o.Failed, triggers: o.triggers},
+		func(raw json.RawMessage) { decodeEvent(raw, o.Sink) })
+	if err != nil {
+		return fmt.Errorf("start the server for parallel workers: %w", err)
+	}
+	defer func() {
+		// The run continues after a crash, and needs what the stopped workers still held.
+		if left := server.End(); o.Supervisor != nil && o.Supervisor.Crashed() != nil {
+			for _, lease := range left {
+				lease.Release()
+			}
+		}
+	}()
+	stop := context.AfterFunc(ctx, server.Interrupt)
+	defer stop()
+
+	dir, err := scratch.New("workers")
+	if err != nil {
+		return err
+	}
+	defer dir.Remove()
+	worker, err := linkSelf(dir.Path)
+	if err != nil {
+		return err
+	}
+	if err := os.Setenv(workerVariable, server.URL()); err != nil {
+		return err
+	}
+	defer os.Unsetenv(workerVariable)
+	return ginkgoRun(ctx, []string{"--procs=" + strconv.Itoa(o.Parallel), "--seed=" + strconv.FormatInt(o.Seed, 10), "--timeout=24h", worker})
+}
+
+// linkSelf gives this binary a name that Ginkgo takes for a compiled suite.
+func linkSelf(dir string) (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	name := "conformance.test"
+	if runtime.GOOS == "windows" {
+		name += ".exe"
+	}
+	link := filepath.Join(dir, name)
+	if err := os.Symlink(self, link); err != nil {
+		return "", fmt.Errorf("create a link to the worker binary: %w; use --parallel 1 to run without workers", err)
+	}
+	return link, nil
+}
+
+// abortIfStopped ends Ginkgo's command when it starts to complain that the workers of a stopped run have exited without
+// reporting. It would go on to print their exit status directly to os.Stderr (runParallel in ginkgo/internal/run.go).
+type abortIfStopped func() error
+
+func (stopped abortIfStopped) Write(b []byte) (int, error) {
+	if stopped() != nil {
+		command.Abort(command.AbortDetails{})
+	}
+	return len(b), nil
+}
+
+// ginkgoRun runs `ginkgo run` with the arguments, silently. That a check failed is not an error here.
+func ginkgoRun(ctx context.Context, args []string) (err error) {
+	null, err := devNull()
+	if err != nil {
+		return err
+	}
+	defer null.Close()
+	formatter.ColorableStdErr = abortIfStopped(ctx.Err)
+	defer func() { formatter.ColorableStdErr = io.Discard }()
+	stdout := os.Stdout
+	os.Stdout = null
+	defer func() { os.Stdout = stdout }()
+	defer func() { // the command ends by panicking with its exit details
+		switch details := recover().(type) {
+		case nil:
+		case command.AbortDetails:
+			if details.Error != nil && !strings.Contains(details.Error.Error(), "Test Suite Failed") {
+				err = fmt.Errorf("parallel run: %w", details.Error)
+			}
+		default:
+			panic(details)
+		}
+	}()
+	run := ginkgorun.BuildRunCommand()
+	run.Run(args, nil)
+	return nil
+}

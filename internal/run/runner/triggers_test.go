@@ -1,0 +1,34 @@
+package runner
+
+import (
+	"encoding/json"
+	"reflect"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/run/runner/remote"
+)
+
+type candidateStub struct{ candidate.Candidate }
+
+func (candidateStub) Describe() candidate.Description { return candidate.Description{} }
+
+func TestAWorkerSeesTheTriggersOfAnother(t *testing.T) {
+	server, err := remote.Serve(candidateStub{}, settings{triggers: &triggers{}}, func(json.RawMessage) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	want := []verdict.Trigger{{Requirement: spec.ProxyEveryWay, Traits: []string{"port.number=443"}, Unanswered: true}}
+	for _, add := range [][]verdict.Trigger{want, nil} {
+		worker, err := remote.Dial(server.URL())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := triggersThrough(worker)(add); !reflect.DeepEqual(got, want) {
+			t.Errorf("after adding %v, the triggers are %v", add, got)
+		}
+	}
+}
