@@ -55,8 +55,7 @@ func (n *Network) noteNonFirstPorts(svc *corev1.Service) {
 
 // requirement returns the requirement that promises that the path works.
 func (p trafficPath) requirement() spec.ID {
-	// An optional path has its own SHOULD. But if a pod fails on a Service's second or later port, the proxy may be mixing up ports, which is not optional.
-	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.isNonFirstPort) {
+	if id := p.optionalRequirement(); id != "" {
 		return id
 	}
 	switch {

@@ -279,7 +279,7 @@ func TestAStepOfAHistoryFailsOneRequirement(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	r, _ := runOnReference(t, "--fault", "swapped-ports-rejected", "--seed", "1", "--focus", "proxy-loadbalancer-address-shared-3")
-	if f := r.Checks[0].Failure; f == nil || !slices.Equal(f.Violated, []spec.ID{spec.ProxyLoadBalancerAddressShared}) {
+	if f := r.Checks[0].Failure; f == nil || !slices.Equal(f.Violated, []spec.ID{spec.ProxyServicesIndependent}) {
 		t.Errorf("%+v", f)
 	}
 }

@@ -90,6 +90,7 @@ func TestPartialSupportOfAPathIsNoWorseThanNone(t *testing.T) {
 	const other = "--variant another-proxy --fault "
 	for _, c := range effort.Cases([]promiseCase{
 		{"", "--fault local-pod-external-ip" + focus, 0, []spec.ID{spec.ProxyExternalIPFromPod, spec.ProxyHairpinDeclared}},
+		{"", "--fault far-external-ip --lacking routed-client --focus proxy-internal-local-from-cluster-1,proxy-external-ip-reachable-1", 0, []spec.ID{spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod}},
 		{"", other + "load-balancer-not-from-inside" + focus, 0, nil},
 		{"", other + "pod-far-balancer,local-host-balancer" + focus, 0, nil},
 		// kube-proxy must answer on a load balancer IP, and no proxy may choose endpoints by the wrong policy.

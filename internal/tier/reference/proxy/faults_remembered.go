@@ -346,7 +346,7 @@ var statefulFaults = []faultEdit{
 		})(b)
 	}},
 	{fault.New("swapped-ports-stale", "When two Services swap ports on a shared load balancer IP, each is still proxied on its old port.",
-		spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
+		spec.ProxyLoadBalancerAddressShared), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		runAfterIndexing(b, func(o *Objects) {
 			for t, ds := range o.destinationsByTarget {
 				was := earlier().destinationsByTarget[t]
@@ -357,7 +357,7 @@ var statefulFaults = []faultEdit{
 		})
 	})},
 	{fault.New("swapped-ports-rejected", "When two Services swap ports on a shared load balancer IP, both updates are ignored on every address.",
-		spec.ProxyLoadBalancerAddressShared), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
+		spec.ProxyServicesIndependent), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		runAfterIndexing(b, func(o *Objects) {
 			rejected := map[types.UID]bool{}
 			for t, ds := range o.destinationsByTarget {
