@@ -33,6 +33,7 @@ type valueHolder struct {
 type duplicate struct {
 	value         writes.Value
 	first, second string
+	services      []string
 }
 
 // isUnchanged reports whether the Service is known to exist in the same version, with no write under way.
@@ -58,9 +59,9 @@ func (m *invariants) noteAllocations(t *trackedService) {
 		other := m.holders[v]
 		switch {
 		case other.trackedService != t && other.isUnchanged() && m.services[nameOf(other.stored)] == other.trackedService:
-			m.duplicates = append(m.duplicates, duplicate{v, other.stored.Name, svc.Name})
+			m.duplicates = append(m.duplicates, duplicate{v, other.stored.Name, svc.Name, []string{other.stored.Name, svc.Name}})
 		case v.Port != 0 && v.Port == svc.Spec.HealthCheckNodePort && slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == v.Port }):
-			m.duplicates = append(m.duplicates, duplicate{v, "a port of " + svc.Name, "its health check"})
+			m.duplicates = append(m.duplicates, duplicate{v, "a port of " + svc.Name, "its health check", []string{svc.Name}})
 		}
 		m.holders[v] = valueHolder{t, svc.ResourceVersion}
 	}

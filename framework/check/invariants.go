@@ -246,7 +246,7 @@ func (x *serviceRequest) reportDifferences(svc *corev1.Service, differences []wr
 		}
 		x.add(x.entry, v)
 		if v.applies() && !x.query.Has("dryRun") {
-			noteWrongWrite("%s: expected %s, observed %s", v.Subject, v.Expected, v.Observed)
+			noteWrongWrite(svc.Name, "%s: expected %s, observed %s", v.Subject, v.Expected, v.Observed)
 			if v.Kind == bug.Missing && slices.Contains(v.Breaks, spec.APISpecPreserved) {
 				noteLostValue()
 			}

@@ -40,10 +40,11 @@ type ledger struct {
 	stoppedEarly bool
 	// findings are failures after which the check went on.
 	findings []Finding
-	// wrongWrite describes the first Service that the API server stored wrongly. It stays empty once writesVerified is set (VerifyWrites).
-	// lostValue is set once a Service lacks a port or field that the check set.
-	wrongWrite                string
-	writesVerified, lostValue bool
+	// wronglyStored names the Services that the API server stored wrongly, and wrongWrite describes the first difference.
+	wronglyStored []string
+	wrongWrite    string
+	// lostValue is set once a Service lacks a port or field that the check set. writesVerified is set by WithoutWrongWrites.
+	lostValue, writesVerified bool
 	// cases are the cases of the failed assertion that ended the check.
 	cases []verdict.Case
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.

@@ -12,16 +12,15 @@ import (
 )
 
 var _ = ginkgo.Describe("the sample of a wait", func() {
-	// await runs one wait for the pods to answer. It returns whether the wait passed, and how many requests it sent.
-	await := func(ctx context.Context, net *Network, answer func() candidate.Outcome, pods ...candidate.Pod) (passed bool, requests int) {
+	// await runs one wait for the pods to answer. It reports whether the wait passed.
+	await := func(ctx context.Context, net *Network, answer func() candidate.Outcome, pods ...candidate.Pod) bool {
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To != serviceVIP {
 				return fakeCandidate.respondWithoutProxy(p)
 			}
-			requests++
 			return answer()
 		}
-		return net.Await(ctx, "a change", ConvergenceBound, Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pods...)})[0].Failure == "", requests
+		return net.Await(ctx, "a change", ConvergenceBound, Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pods...)})[0].Failure == ""
 	}
 	start := func(ctx context.Context, net *Network, name string) candidate.Pod {
 		return net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: "node-1"})
@@ -35,7 +34,7 @@ var _ = ginkgo.Describe("the sample of a wait", func() {
 			random, pod, repeatedly, passes := rand.New(rand.NewPCG(1, 0)), start(ctx, net, "app"), 0, 0
 			for repeatedly < 200 {
 				seen := 0
-				passed, _ := await(ctx, net, func() candidate.Outcome {
+				passed := await(ctx, net, func() candidate.Outcome {
 					if random.IntN(20) > 0 {
 						return by(pod)
 					}
@@ -56,7 +55,7 @@ var _ = ginkgo.Describe("the sample of a wait", func() {
 			random, pod := rand.New(rand.NewPCG(2, 0)), start(ctx, net, "app")
 			for i := range 100 {
 				converged := net.Now().Add(ConvergenceBound - time.Duration(i%2*random.IntN(int(ConvergenceBound))))
-				passed, _ := await(ctx, net, func() candidate.Outcome {
+				passed := await(ctx, net, func() candidate.Outcome {
 					if net.Now().Before(converged) && random.IntN(1+i) == 0 {
 						return wrong
 					}
@@ -82,7 +81,7 @@ var _ = ginkgo.Describe("the sample of a wait", func() {
 	declareCheck("reaches each backend that may answer", func(ctx context.Context, net *Network) {
 		random, pods := rand.New(rand.NewPCG(3, 0)), []candidate.Pod{start(ctx, net, "a"), start(ctx, net, "b"), start(ctx, net, "c")}
 		for range 100 {
-			passed, _ := await(ctx, net, func() candidate.Outcome {
+			passed := await(ctx, net, func() candidate.Outcome {
 				return []candidate.Outcome{by(pods[0]), by(pods[1]), outcomeWith(candidate.Refused)}[random.IntN(3)]
 			}, pods...)
 			gomega.Expect(passed).To(gomega.BeFalse())

@@ -18,10 +18,14 @@ import (
 // A proxy or controller acts on what the API server has stored. Once that differs from what a traffic check wrote, the check's expectations
 // no longer apply, so it can fail none of their requirements. It may still pass: admission control can change a field that does not matter to it.
 
-// noteWrongWrite records the first difference between what a traffic check wrote and what the API server stored.
-func noteWrongWrite(format string, args ...any) {
+// noteWrongWrite records a difference between what a traffic check wrote to a Service and what the API server stored.
+func noteWrongWrite(service, format string, args ...any) {
 	note(func(l *ledger) {
-		if !current.declared.Traffic || l.wrongWrite != "" || l.writesVerified {
+		if !current.declared.Traffic || l.writesVerified || slices.Contains(l.wronglyStored, service) {
+			return
+		}
+		l.wronglyStored = append(l.wronglyStored, service)
+		if l.wrongWrite != "" {
 			return
 		}
 		l.wrongWrite = "the API server did not do what the check asked: " + fmt.Sprintf(format, args...)
@@ -37,8 +41,10 @@ func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created b
 	if !x.cp.traffic {
 		return
 	}
-	if duplicates := x.seenDuplicates(); len(duplicates) > 0 {
-		noteWrongWrite("%s is allocated to both %s and %s", duplicates[0].value, duplicates[0].first, duplicates[0].second)
+	for _, d := range x.seenDuplicates() {
+		for _, name := range d.services {
+			noteWrongWrite(name, "%s is allocated to both %s and %s", d.value, d.first, d.second)
+		}
 	}
 	if old == nil && !created {
 		return
@@ -49,18 +55,18 @@ func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created b
 	}
 	// A server may drop all ports of an ExternalName Service.
 	if got, want := len(now.Spec.Ports), len(w.Requested.Spec.Ports); got < want && !x.isStatusSubresource && (got > 0 || now.Spec.Type != corev1.ServiceTypeExternalName) {
-		noteWrongWrite("Service %s has %d of %d ports", now.Name, got, want)
+		noteWrongWrite(now.Name, "Service %s has %d of %d ports", now.Name, got, want)
 		noteLostValue()
 	}
 	if class := now.Spec.LoadBalancerClass; class != nil && writes.Provisioned(&w.Requested.Spec) && !admission().Restricts(candidate.DefaultClass) {
-		noteWrongWrite("Service %s has the loadBalancerClass %s, which nobody set", now.Name, *class)
+		noteWrongWrite(now.Name, "Service %s has the loadBalancerClass %s, which nobody set", now.Name, *class)
 	}
 	if old == nil || providerMayHandle(old) || providerMayHandle(now) { // a provider writes metadata and status at any time
 		return
 	}
 	for _, key := range metadataKeys(old) {
 		if !x.isStatusSubresource && !slices.Contains(metadataKeys(w.Requested), key) && slices.Contains(metadataKeys(now), key) {
-			noteWrongWrite("Service %s still has the %s", now.Name, key)
+			noteWrongWrite(now.Name, "Service %s still has the %s", now.Name, key)
 		}
 	}
 	var want []string
@@ -70,14 +76,14 @@ func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created b
 		want = ingressIPs(old)
 	}
 	if got := ingressIPs(now); !slices.Equal(want, got) {
-		noteWrongWrite("status.loadBalancer.ingress of Service %s: expected %v, observed %v", now.Name, want, got)
+		noteWrongWrite(now.Name, "status.loadBalancer.ingress of Service %s: expected %v, observed %v", now.Name, want, got)
 	}
 }
 
 // noteIgnoredFinalizer is called when a DELETE has removed a Service at once. A provider may have removed its own finalizer before.
 func (x *serviceRequest) noteIgnoredFinalizer() {
 	if svc := x.serviceBeforeRequest.stored; svc != nil && slices.ContainsFunc(svc.Finalizers, func(name string) bool { return name != candidate.BalancerCleanup }) {
-		noteWrongWrite("Service %s is gone, although it had the finalizers %v", svc.Name, svc.Finalizers)
+		noteWrongWrite(svc.Name, "Service %s is gone, although it had the finalizers %v", svc.Name, svc.Finalizers)
 	}
 }
 
@@ -105,15 +111,21 @@ func ingressIPs(svc *corev1.Service) (ips []string) {
 	return ips
 }
 
-// VerifyWrites ends the check as inconclusive if the API server has stored one of its Services wrongly. That would happen anyway when the check fails.
-// Call VerifyWrites before diagnosing a failure, so that the failure stands whatever becomes of the writes of the diagnosis.
-func (n *Network) VerifyWrites() {
+// WithoutWrongWrites is for a check that tests unrelated Services side by side. It returns the failures whose Services the API server has stored as
+// they were written, or ends the check as inconclusive if there are none. Those failures stand, whatever becomes of the writes that diagnose them.
+func WithoutWrongWrites[T any](failures []T, servicesOf func(T) []string) []T {
 	ginkgo.GinkgoHelper()
 	var wrong string
-	note(func(l *ledger) { wrong, l.writesVerified = l.wrongWrite, true })
-	if wrong != "" {
+	note(func(l *ledger) {
+		failures = slices.DeleteFunc(slices.Clone(failures), func(f T) bool {
+			return slices.ContainsFunc(servicesOf(f), func(name string) bool { return slices.Contains(l.wronglyStored, name) })
+		})
+		wrong, l.wrongWrite, l.writesVerified = l.wrongWrite, "", true
+	})
+	if len(failures) == 0 {
 		Abort("%s", wrong)
 	}
+	return failures
 }
 
 func noteLostValue() { note(func(l *ledger) { l.lostValue = true }) }

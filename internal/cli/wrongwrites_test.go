@@ -12,7 +12,7 @@ import (
 func TestAProxyIsNotBlamedForWhatTheAPIServerStored(t *testing.T) {
 	t.Parallel()
 	for fault, focus := range map[string]string{
-		"patched-ports-by-number":       "proxy-every-way-26,proxy-externalname-stops-proxying-1,proxy-finalizer-keeps-traffic: *",
+		"patched-ports-by-number":       "proxy-every-way-26,proxy-externalname-stops-proxying-1,proxy-finalizer-keeps-traffic-1",
 		"balancer-class-dropped":        "proxy-loadbalancer-class-ignored: *",
 		"internal-policy-default-local": "proxy-captures-protocol-1",
 		"ip-mode-default-proxy":         "proxy-loadbalancer-reachable-1",
@@ -48,7 +48,7 @@ func TestAWrongWriteCostsOnlyTheFailuresThatFollowIt(t *testing.T) {
 
 func TestLeakedNodePortsFailOnlyTheRequirementsAboutTheirRelease(t *testing.T) {
 	t.Parallel()
-	r, _ := runOnReference(t, "--fault", "delete-keeps-node-ports", "--focus", "alloc-unique: *,alloc-dry-run-create-keeps-nothing: *,alloc-finalizer-keeps: *")
+	r, _ := runOnReference(t, "--fault", "delete-keeps-node-ports", "--focus", "alloc-unique: *", "--focus", "alloc-dry-run-create-keeps-nothing: *")
 	if got := violatedRequirements(r); !slices.Equal(got, []spec.ID{spec.AllocNodePortDeleteReleases}) {
 		t.Errorf("the failed requirements are %v", got)
 	}

@@ -19,6 +19,7 @@ type batchMember struct {
 	scenario.Scenario
 	// scenarioObjects writes the scenario's API objects, and knows their names, addresses and ports.
 	scenarioObjects *scenario.Applier
+	serviceNames    []string // of the Services that it has written so far
 	// isControl marks a plain Service whose only purpose is to show that the proxies have caught up.
 	isControl bool
 	// lastBackendByProbe maps each probe to the number of the backend that last answered it.
@@ -164,6 +165,9 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 				state := &m.States[index]
 				accepted, lostNodePort := st.applyState(ctx, m.scenarioObjects, index, countsInResults && !st.isDiagnosing && !state.Epilogue && !state.Contends())
 				m.rejected, m.lostNodePort = !accepted, lostNodePort
+				for _, svc := range m.scenarioObjects.Stored() {
+					m.serviceNames = append(m.serviceNames, svc.Name)
+				}
 				if m.rejected && countsInResults {
 					st.tally.skippedProbes += max(1, len(state.Probes))
 				} else if countsInResults {

@@ -25,6 +25,7 @@ type finding struct {
 	reportedCase verdict.Case // the probe's expected and observed result
 	// scenarioObjects holds the object names, addresses and ports that the scenario ran with.
 	scenarioObjects *scenario.Applier
+	serviceNames    []string            // of the scenario's Services so far
 	passingVariants []scenario.Scenario // the slightly smaller scenarios that passed during shrinking
 	notes           []string
 	unanswered      bool // no request of the probe got a response

@@ -130,8 +130,8 @@ func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenari
 	complete := st.tally.passedProbes > 0 && st.tally.unfinishedScenarios == 0
 	disturbed := st.unrelatedTraffic.findings(ctx)
 	if len(findings) > 0 {
-		st.net.VerifyWrites()
-		check.FailWith(complete, append(st.diagnose(ctx, findings), disturbed...)...)
+		own := check.WithoutWrongWrites(findings, func(f finding) []string { return f.serviceNames })
+		check.FailWith(complete && len(own) == len(findings), append(st.diagnose(ctx, own), disturbed...)...)
 	} else if len(disturbed) > 0 {
 		check.FailWith(complete, disturbed...)
 	}

@@ -92,7 +92,9 @@ func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, false) == "" }}
 			want.Text, want.Shots = st.describeExpected(&out)
 			want.AboutSource, want.AboutPort = out.KeepsSource, out.Port != scenario.BackendPort && out.Backends != 0
-			if p.Brief {
+			if v := m.States[index].Service(p.Service); out.Backends != 0 && v != nil && !v.Affinity && !p.Flow && !p.SamePort && listsOtherBackends(&m.States[index], p, &out) {
+				want.Shots = max(want.Shots, check.TrialsUntil(1/float64(out.Backends.Len()+1)))
+			} else if p.Brief {
 				want.Shots = min(want.Shots, requestsPerBriefProbe)
 			}
 			if p.Wire != "" {
@@ -119,6 +121,13 @@ func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows
 	return trials
 }
 
+// listsOtherBackends reports whether the probed Service has an endpoint that must not answer. Even a brief probe must then be large enough to meet it.
+func listsOtherBackends(state *scenario.State, p scenario.Probe, out *oracle.Outcome) bool {
+	return slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool {
+		return l.Service == p.Service && slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return !out.Backends.Has(e.Pod) })
+	})
+}
+
 func (st *Stage) recordObservation(ctx context.Context, t *probeTrial, o check.Observation, index int, countsInResults bool) {
 	ginkgo.GinkgoHelper()
 	switch {
@@ -134,6 +143,7 @@ func (st *Stage) recordObservation(ctx context.Context, t *probeTrial, o check.O
 			dependsOnPinnedBackend: st.dependsOnSession(t, &o),
 			unanswered:             !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
+		f.serviceNames = t.serviceNames
 		if observed.StatusOverwritten {
 			f.addNote("something replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass")
 		}
