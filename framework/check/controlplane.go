@@ -27,6 +27,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
@@ -75,7 +76,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return reads{t} })
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, traffic: d.Traffic,
-		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(d.Name + cidr),
+		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(checkid.Of(d.Name) + cidr),
 		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
 	}
 	cp.invariants = newInvariants(cp, what)

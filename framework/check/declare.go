@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 )
 
 // DefaultTimeout bounds a check that does not set its own. A check that runs into it is unknown.
@@ -240,7 +241,7 @@ func It(id spec.ID, text string, args ...any) {
 	if d.builtIn() {                                          // a suite may have several packages
 		d.Suite = strings.Split(d.Location, "/")[1]
 	}
-	d.Name, d.Title = spec.CheckName(id, text), text
+	d.Name, d.Title = checkid.Name(id, text), text
 	for _, id := range d.Requirements {
 		r := spec.Default().Get(id)
 		if r == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
 
@@ -105,7 +105,7 @@ func (p Plan) Selected() []Declaration {
 func (p Plan) Index() (all []definition.Check) {
 	for i := range p {
 		d := &p[i]
-		c := definition.Check{Name: d.Name, Stable: spec.DefaultCheckNames().Stable(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.deepens}
+		c := definition.Check{Name: d.Name, Stable: checkid.JUnitName(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.deepens}
 		c.Versions, c.Needs = d.Conditions()
 		c.FixedCIDRs, c.NodePorts = d.Ranges()
 		all = append(all, c)

@@ -197,11 +197,8 @@ type Event struct {
 // DisplayName is the name of the check and, if it has one, its range.
 func (e Event) DisplayName() string { return DisplayName(e.Check, e.ServiceCIDR) }
 
-// Titled is DisplayName with the title of the check, for people to read.
-func (e Event) Titled() string { return DisplayName(spec.TitledCheck(e.Check), e.ServiceCIDR) }
-
-// Titled is the requirement ID, the current title and the Service CIDR of the check, for people to read.
-func (r *Result) Titled() string { return DisplayName(spec.TitledCheck(r.Check), r.ServiceCIDR) }
+// DisplayName is the name of the check and, if it has one, its Service CIDR.
+func (r *Result) DisplayName() string { return DisplayName(r.Check, r.ServiceCIDR) }
 
 // DisplayName is the name of a check and, if it has one, its range.
 func DisplayName(check, serviceCIDR string) string {

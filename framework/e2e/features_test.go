@@ -82,11 +82,11 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"api-port-name-optional":                                     "PASS",
-		"api-port-name-optional/may be missing if there is one port": "PASS",
+		"api-port-name-optional/accepts an unnamed port when it is the only port": "PASS",
 		"api-port-names-unique":                                      "FAIL",
-		"api-port-names-unique/occurs once":                          "FAIL",
-		"api-node-port-unneeded/is refused for type ExternalName":    "PASS",
-		"alloc-repair-unused/is removed a minute after it was made for a Service that does not exist": "SKIP",
+		"api-port-names-unique/rejects two ports with the same name":                          "FAIL",
+		"api-node-port-unneeded/rejects a nodePort on a Service of type ExternalName":    "PASS",
+		"alloc-repair-unused/deletes an IPAddress whose parent Service does not exist, and releases the address": "SKIP",
 	} {
 		if got := subtestResult(printed, name); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
@@ -121,11 +121,11 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 	}{
 		{
 			"labels", []string{"-labels", "area=apischema,level=MUST", "-skip-labels", "feature=NodePort"},
-			[]string{"api-port-names-unique/occurs once"}, []string{"api-node-port-unneeded", "alloc-repair-unused", "proxy-clusterip-reachable"}, 5,
+			[]string{"api-port-names-unique/rejects two ports with the same name"}, []string{"api-node-port-unneeded", "alloc-repair-unused", "proxy-clusterip-reachable"}, 5,
 		},
 		{
 			"names", []string{"-feature", "^api-port-name-", "-assess", "needed"},
-			[]string{"api-port-name-optional/is needed if there are several ports"}, []string{"api-port-names-unique"}, 1,
+			[]string{"api-port-name-optional/rejects an unnamed port when the Service has several ports"}, []string{"api-port-names-unique"}, 1,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -44,7 +44,7 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 		}
 	}
 	for _, x := range r.UnexpectedPasses {
-		if tested && x.Requirement == id && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name)) {
+		if tested && x.Requirement == id && (x.Check == "" || spec.Glob(x.Check)(name)) {
 			t.Errorf("a known deviation did not occur; update the list: %s", x.Reason)
 		}
 	}
@@ -70,18 +70,18 @@ func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdi
 	}
 	switch {
 	case verdict == check.NonConformant && c.KnownDeviation != nil:
-		t.Logf("known deviation: %s: %s", c.Titled(), c.KnownDeviation.Reason)
+		t.Logf("known deviation: %s: %s", c.DisplayName(), c.KnownDeviation.Reason)
 	case verdict == check.NonConformant:
 		var text strings.Builder
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("failed (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
 	case verdict == check.Blocked:
-		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(c.ResultOn(id)), level, c.Titled(), plaintext.List(c.BlockedBy[id]))
+		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(c.ResultOn(id)), level, c.DisplayName(), plaintext.List(c.BlockedBy[id]))
 	case c.Failure != nil:
-		fail("inconclusive (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.Titled(), c.Line())
+		fail("inconclusive (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.DisplayName(), c.Line())
 	case c.Interrupted():
-		t.Errorf("inconclusive: %s: the run was interrupted", c.Titled())
+		t.Errorf("inconclusive: %s: the run was interrupted", c.DisplayName())
 	default:
-		t.Errorf("inconclusive: %s: there is a problem in the test environment: %s", c.Titled(), c.Reason)
+		t.Errorf("inconclusive: %s: there is a problem in the test environment: %s", c.DisplayName(), c.Reason)
 	}
 }

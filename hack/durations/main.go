@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/run/durations"
@@ -75,12 +76,12 @@ func updateDurations(paths []string) error {
 func durationsOf(checks []report.CheckVerdict) durations.Records {
 	all := durations.Records{}
 	for i := range checks {
-		c := &checks[i]
-		if all[c.Check] == nil {
-			all[c.Check] = map[string]int64{}
+		c, id := &checks[i], checkid.Of(checks[i].Check)
+		if all[id] == nil {
+			all[id] = map[string]int64{}
 		}
 		// Keep the longest duration, because one cluster may skip a check that another has run.
-		all[c.Check][c.ServiceCIDR] = max(all[c.Check][c.ServiceCIDR], 100*int64(math.Ceil(c.Seconds*10)))
+		all[id][c.ServiceCIDR] = max(all[id][c.ServiceCIDR], 100*int64(math.Ceil(c.Seconds*10)))
 	}
 	return all
 }

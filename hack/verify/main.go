@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/runner"
 
 	"github.com/service-conformance/conformance/fixtures"
@@ -45,9 +46,9 @@ func main() {
 }
 
 func run(write bool) error {
-	if write && spec.DefaultCheckNames().Compare(allCheckNames()) != nil {
+	if write && checkid.Listed().Compare(allCheckNames()) != nil {
 		// The other files depend on the check names that are embedded in this program, so they wait for its next build.
-		names := maps.Clone(spec.DefaultCheckNames())
+		names := maps.Clone(checkid.Listed())
 		names.Complete(allCheckNames())
 		return errors.Join(append(findInconsistencies(names), writeCheckNames(names))...)
 	}
@@ -55,7 +56,7 @@ func run(write bool) error {
 	if err != nil {
 		return err
 	}
-	problems := findInconsistencies(spec.DefaultCheckNames())
+	problems := findInconsistencies(checkid.Listed())
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		switch stored, _ := os.ReadFile(path); {
 		case string(stored) == files[path]:
@@ -89,7 +90,7 @@ func generatedFiles() (map[string]string, error) {
 
 const checkNamesFile = "fixtures/checknames.yaml"
 
-func writeCheckNames(names spec.CheckNames) error {
+func writeCheckNames(names checkid.List) error {
 	data, err := names.YAML()
 	if err != nil {
 		return err
@@ -104,12 +105,9 @@ func allCheckNames() (names []string) {
 	return names
 }
 
-func findInconsistencies(stable spec.CheckNames) (problems []error) {
+func findInconsistencies(stable checkid.List) (problems []error) {
 	bad := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
 	checks := runner.ChecksByRequirement()
-	if err := spec.UnusedCheckAliases(allCheckNames()); err != nil {
-		problems = append(problems, err)
-	}
 	if err := spec.Default().CheckPromises(); err != nil {
 		problems = append(problems, err)
 	}

@@ -52,7 +52,7 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 					continue // skip a check that does not detect the first fault, or that the second fault breaks by itself
 				}
 				if d := both.Checks[slices.IndexFunc(both.Checks, same)]; d.Effect != check.NonConformant || d.Result.VerdictOn(id) != check.NonConformant {
-					t.Errorf("%s is %s beside the second bug", d.Titled(), d.Verdict)
+					t.Errorf("%s is %s beside the second bug", d.DisplayName(), d.Verdict)
 				}
 			}
 		})
@@ -90,7 +90,7 @@ func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 		for _, c := range runWithFaults(t, checks, name).Checks {
 			for _, id := range c.Requirements {
 				if on := c.Result.VerdictOn(id); (on == check.NonConformant || on == check.Unknown) && spec.Default().Get(id).Feature != feature {
-					t.Errorf("with %s, %s is %s in %s", name, id, on, c.Titled())
+					t.Errorf("with %s, %s is %s in %s", name, id, on, c.DisplayName())
 				}
 			}
 		}
@@ -129,9 +129,9 @@ func TestThePlanOfARuleBlamesOnlyWhatIsBroken(t *testing.T) {
 func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
 	t.Parallel()
 	for _, c := range effort.Cases([]struct{ fault, focus, want string }{
-		{"deleted-affinity-service-served", "*generated: pairs 1", "affinity-timeouts"},
+		{"deleted-affinity-service-served", "*pairs of field values* 1", "affinity-timeouts"},
 		{"internal-local-ignored", "proxy-traffic-distribution-local-first-1", "traffic-policies"},
-		{"external-ips-not-served", "*generated: pairs 1", ""}, // no behavior may be blamed, although some scenarios use affinity or a traffic policy
+		{"external-ips-not-served", "*pairs of field values* 1", ""}, // no behavior may be blamed, although some scenarios use affinity or a traffic policy
 	}) {
 		r, _ := runOnReference(t, "--fault", c.fault, "--focus", c.focus)
 		for _, b := range r.Behaviors() {

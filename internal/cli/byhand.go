@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
@@ -47,7 +48,7 @@ func printManualSteps(ctx context.Context, out io.Writer, id spec.ID, language s
 
 func writeManualSteps(out io.Writer, r *check.Result, language string) {
 	say := func(key string, args ...any) string { return words.Say(key, args...).In(language) }
-	title := spec.CheckTitle(r.Check)
+	title := checkid.Title(r.Check)
 	does := say("explain-by-hand", strconv.Quote(title))
 	if r.ServiceCIDR != "" {
 		does = say("explain-by-hand-on", strconv.Quote(title), r.ServiceCIDR)

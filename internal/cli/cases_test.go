@@ -99,17 +99,6 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 	}
 }
 
-func TestFocusTakesATitleOrTheReleasedName(t *testing.T) {
-	t.Parallel()
-	const released = "api-port-names-unique: occurs once"
-	for _, focus := range []string{released, spec.TitledCheck(released)} {
-		r, _ := runOnReference(t, "--focus", focus)
-		if len(r.Checks) != 1 || r.Checks[0].Check != released || r.Checks[0].Title == "occurs once" {
-			t.Errorf("--focus %q: %+v", focus, r.Checks)
-		}
-	}
-}
-
 func TestExplainSaysWhichPathsASmallClusterLeavesOut(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

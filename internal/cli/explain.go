@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/runner"
 
 	"github.com/spf13/cobra"
@@ -29,7 +30,7 @@ func newExplain() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, _, _ := strings.Cut(spec.DefaultCheckNames().Resolve(args[0]), ": ")
+			id, _, _ := strings.Cut(checkid.Resolve(args[0]), ": ")
 			r := spec.Default().Get(spec.ID(id))
 			if i := slices.IndexFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == args[0] }); r == nil && i >= 0 {
 				explainFault(cmd.OutOrStdout(), fault.All()[i])
@@ -161,7 +162,7 @@ func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 		if len(d.ServiceCIDRs) > 0 {
 			on = "\n" + under + words.In(language, "explain-on") + " " + strings.Join(d.ServiceCIDRs, ", ")
 		}
-		field("explain-check", fmt.Sprintf("%s: %s (%s)%s", spec.DefaultCheckNames().ID(d.Name), d.Title, d.Location, on))
+		field("explain-check", fmt.Sprintf("%s: %s (%s)%s", checkid.Of(d.Name), d.Title, d.Location, on))
 	}
 	for _, f := range r.BuildsOn {
 		field("explain-builds-on", fmt.Sprintf("%s: %s", f.ID, f.Because))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -29,7 +30,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 		"node-port-outlives-type":     {spec.ProxyAddressWithdrawn, "former nodePort", 1},
 	} {
 		dir := t.TempDir()
-		stdout, stderr, code := runConformance(t, dir, "run", "--fault", fault, "--focus", "*generated: update of spec.*", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		stdout, stderr, code := runConformance(t, dir, "run", "--fault", fault, "--focus", "*generated: routes traffic correctly after each update of spec.*", "--focus", "*pairs of field values* ?", "--report-dir", "out")
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil || code != report.ExitNonConformant {
 			t.Fatalf("%s: %v, exit code %d\n%s%s", fault, err, code, stdout, stderr)
@@ -49,7 +50,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 			}
 		}
 		_, shown, _ := strings.Cut(stdout, "  Check     ")
-		if id, _, _ := strings.Cut(shown, ":"); !strings.Contains(stdout, "--focus "+id+"\n") || !strings.Contains(spec.DefaultCheckNames().Resolve(id), "generated") {
+		if id, _, _ := strings.Cut(shown, ":"); !strings.Contains(stdout, "--focus "+id+"\n") || !strings.Contains(checkid.Resolve(id), "generated") {
 			t.Errorf("%s: the rerun command does not select the check that is shown:\n%s", fault, stdout)
 		}
 	}
@@ -68,7 +69,7 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 		"external-ips-not-served,node-port-outlives-type": {spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable},
 	} {
 		dir := t.TempDir()
-		stdout, stderr, _ := runConformance(t, dir, "run", "--fault", faults, "--focus", "*generated: update of *", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		stdout, stderr, _ := runConformance(t, dir, "run", "--fault", faults, "--focus", "*generated: routes traffic correctly after each update of *", "--focus", "*pairs of field values* ?", "--report-dir", "out")
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil {
 			t.Fatalf("%s: %v\n%s%s", faults, err, stdout, stderr)
@@ -144,7 +145,7 @@ func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(known), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		run := []string{"run", "--seed", "1", "--fault", faults, "--expectations", "known.yaml", "--focus", "*generated: pairs 1", "--report-dir", "out"}
+		run := []string{"run", "--seed", "1", "--fault", faults, "--expectations", "known.yaml", "--focus", "*pairs of field values* 1", "--report-dir", "out"}
 		stdout, stderr, code := runConformance(t, dir, run...)
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil || code != want || r.ExitCode() != want {
@@ -166,7 +167,7 @@ func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
 	dir := t.TempDir()
 	run := func(want int, args ...string) {
 		t.Helper()
-		args = append([]string{"run", "--focus", "*generated: update of spec.sessionAffinity", "--report-dir", "out"}, args...)
+		args = append([]string{"run", "--focus", "*generated: routes traffic correctly after each update of spec.sessionAffinity", "--report-dir", "out"}, args...)
 		if stdout, stderr, code := runConformance(t, dir, args...); code != want {
 			t.Fatalf("%q: exit code %d, want %d\n%s%s", args, code, want, stdout, stderr)
 		}
@@ -258,7 +259,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "lb.yaml"), []byte("profiles: [LoadBalancer, HealthCheckNodePort, NodePort]\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	stdout, stderr, code := runConformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *",
+	stdout, stderr, code := runConformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: routes load balancer traffic correctly after each update of *",
 		"--focus", swapped, "--focus", "proxy-loadbalancer-without-node-ports-1", "--focus", "*: routes a load balancer IP to the Service whose status*", "--report-dir", "out")
 	r, err := report.Open(filepath.Join(dir, "out"))
 	if code != report.ExitConformant || err != nil || len(r.Checks) == 0 {

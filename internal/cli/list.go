@@ -7,6 +7,7 @@ import (
 	"slices"
 	"text/tabwriter"
 
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/runner"
 
 	"github.com/spf13/cobra"
@@ -102,7 +103,7 @@ func (f *runFlags) listSelectedChecks(out io.Writer, format string) error {
 		if d.Slow {
 			d.Title += " (slow)"
 		}
-		fmt.Fprintf(w, "%s\t%d\t%s\n", spec.DefaultCheckNames().ID(d.Name), d.Runs, d.Title)
+		fmt.Fprintf(w, "%s\t%d\t%s\n", checkid.Of(d.Name), d.Runs, d.Title)
 	}
 	fmt.Fprintf(w, "%d of %d checks\n", len(checks), len(p.Declarations))
 	return w.Flush()

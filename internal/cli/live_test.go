@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -157,7 +157,7 @@ func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
 	t.Parallel()
 	for _, d := range check.All() {
-		for _, name := range []string{d.Name, spec.TitledCheck(d.Name), spec.DefaultCheckNames().Stable(d.Name)} {
+		for _, name := range []string{d.Name, checkid.JUnitName(d.Name)} {
 			s := runner.Selection{Focus: splitCheckPatterns([]string{check.DisplayName(name, "10.96.0.0/16,fd00::/112")})}
 			if len(s.Focus) != 1 || s.Divided([]check.Declaration{d}) != 1 {
 				t.Errorf("%q selects %q", name, s.Focus)

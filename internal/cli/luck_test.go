@@ -30,7 +30,7 @@ func violatedRequirements(r *report.Report) (ids []spec.ID) {
 func TestAPathThatReachesSomeEndpointsFailsItsOwnRequirement(t *testing.T) {
 	t.Parallel()
 	failing := func(seed int, faults string) []spec.ID {
-		r, _ := runOnReference(t, "--parallel", "1", "--seed", fmt.Sprint(seed), "--fault", faults, "--focus", "proxy-captures-protocol: may*")
+		r, _ := runOnReference(t, "--parallel", "1", "--seed", fmt.Sprint(seed), "--fault", faults, "--focus", "proxy-captures-protocol-1")
 		return violatedRequirements(r)
 	}
 	for seed := 1; seed <= 6; seed++ {
@@ -64,7 +64,7 @@ func runWithEntries(t *testing.T, seed int, fault string, focus []string, entrie
 func TestAnEntryStillCoversABrokenPathUnderTheRequirementOfItsCheck(t *testing.T) {
 	t.Parallel()
 	for seed := 1; seed <= 6; seed++ {
-		out, code := runWithEntries(t, seed, "outside-far-node-port", []string{"proxy-captures-protocol: may*"},
+		out, code := runWithEntries(t, seed, "outside-far-node-port", []string{"proxy-captures-protocol-1"},
 			"requirement: proxy-captures-protocol, to: nodePort, observed: no-answer")
 		if code != 0 {
 			t.Errorf("seed %d: exit code %d:\n%s", seed, code, out)
@@ -74,7 +74,7 @@ func TestAnEntryStillCoversABrokenPathUnderTheRequirementOfItsCheck(t *testing.T
 
 func TestABrokenInvariantDoesNotTakeTheSettingsOfTheCheckThatSeesItFirst(t *testing.T) {
 	t.Parallel()
-	const fault, title = "health-check-from-lower-band", "proxy-loadbalancer-local: shows no node address*"
+	const fault, title = "health-check-from-lower-band", "proxy-loadbalancer-local-2"
 	focus := []string{title, string(spec.AllocNodePortUpperBandFirst)}
 	r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--fault", fault, "--focus", focus[0], "--focus", focus[1])
 	var facts []bug.Facts
@@ -111,7 +111,7 @@ func TestAProxyThatKeepsEachClientOnOnePodStillReachesItsClusterIP(t *testing.T)
 // The fault makes the load balancer controller add its finalizer, so a deleted Service keeps its node port for a while.
 func TestAScenarioFinishesIfItsDeletedServiceStillHoldsTheNodePort(t *testing.T) {
 	t.Parallel()
-	focus := []string{"proxy-nodeport-reachable: generated: update of spec.ports.nodePort"}
+	focus := []string{"proxy-nodeport-reachable: generated: routes traffic correctly after each update of spec.ports.nodePort"}
 	const entry = "requirement: api-loadbalancer-class-meaning"
 	for faults, want := range map[string]int{"balancer-class-dropped": report.ExitConformant, "balancer-class-dropped,outside-far-node-port": report.ExitNonConformant} {
 		if out, code := runWithEntries(t, 30101, faults, focus, entry); code != want {

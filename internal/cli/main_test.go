@@ -133,7 +133,7 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
 	t.Parallel()
 	for flag, want := range map[string]int{"--seed=1": report.ExitConformant, "--slow=false": report.ExitUnknown} {
-		stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--focus", "alloc-repair-unused: is removed a minute*", flag)
+		stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--focus", "alloc-repair-unused: deletes an IPAddress whose parent*", flag)
 		if code != want {
 			t.Errorf("%s: exit code %d, want %d\n%s%s", flag, code, want, stdout, stderr)
 		}

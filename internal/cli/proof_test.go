@@ -98,7 +98,7 @@ func TestAKnownDeviationDoesNotCoverAServerError(t *testing.T) {
 		return respondJSON(w, http.StatusInternalServerError, metav1.Status{})
 	}})
 	dir := t.TempDir()
-	expectExit(t, dir, 1, s.commandLine("run --focus *by?an?update?that?names?a?new?clusterIP?alone"))
+	expectExit(t, dir, 1, s.commandLine("run --focus *with?a?new?clusterIP?and?no?clusterIPs"))
 	if n := openDefaultReport(t, dir).Summary.Checks; n.KnownDeviations > 0 {
 		t.Errorf("checks: %+v", n)
 	}

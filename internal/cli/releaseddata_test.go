@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
@@ -113,7 +114,7 @@ func findLostValues(at string, stored, opened any) (lost []string) {
 			lost = append(lost, findLostValues(fmt.Sprintf("%s[%d]", at, i), stored[i], items[i])...)
 		}
 	default:
-		if stored != opened {
+		if name, _ := stored.(string); stored != opened && catalogues.CurrentNames()[name] != opened { // a check gets its current title
 			return []string{fmt.Sprintf("%s: %v became %v", at, stored, opened)}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/quick"
@@ -22,7 +23,7 @@ import (
 // splitCheckPatterns splits comma-separated patterns, but keeps a check name or title that contains commas in one piece.
 func splitCheckPatterns(given []string) (patterns []string) {
 	for _, g := range given {
-		g = spec.DefaultCheckNames().Resolve(g)
+		g = checkid.Resolve(g)
 		if strings.Contains(g, ": ") || isTitleWithCommas(g) {
 			patterns = append(patterns, g)
 			continue
@@ -30,7 +31,7 @@ func splitCheckPatterns(given []string) (patterns []string) {
 		for p := range strings.SplitSeq(g, ",") {
 			p = strings.TrimSpace(p)
 			if p != "" {
-				patterns = append(patterns, spec.DefaultCheckNames().Resolve(p))
+				patterns = append(patterns, checkid.Resolve(p))
 			}
 		}
 	}
@@ -40,7 +41,7 @@ func splitCheckPatterns(given []string) (patterns []string) {
 // isTitleWithCommas reports whether the commas in pattern belong to a check title: the whole pattern matches a check, but some part matches none.
 func isTitleWithCommas(pattern string) bool {
 	matchesNothing := func(p string) bool {
-		p = spec.DefaultCheckNames().Resolve(strings.TrimSpace(p))
+		p = checkid.Resolve(strings.TrimSpace(p))
 		return p != "" && (&runner.Selection{Focus: []string{p}}).Validate(check.All()) != nil
 	}
 	return strings.Contains(pattern, ", ") && !matchesNothing(pattern) && slices.ContainsFunc(strings.Split(pattern, ","), matchesNothing)

@@ -102,7 +102,7 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 
 // The cases select a check for any cluster, traffic checks, a check for a specific Service CIDR, and all checks.
 func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
-	for focus, want := range map[string]int{"api-watch-events": 1, "proxy-hairpin": 1, "*that are stated of 10.96.0.0/20*": 1, "proxy-dns-*": 1, "*": len(kindcluster.Matrix())} {
+	for focus, want := range map[string]int{"api-watch-events": 1, "proxy-hairpin": 1, "*allocates the upper band of 10.96.0.0/20*": 1, "proxy-dns-*": 1, "*": len(kindcluster.Matrix())} {
 		f := parsedFlags(t, "--tier=kind", "--focus", focus)
 		all, err := f.kind.clustersFromFlagsOrFiles(f)
 		if err != nil {

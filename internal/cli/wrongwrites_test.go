@@ -24,7 +24,7 @@ func TestAProxyIsNotBlamedForWhatTheAPIServerStored(t *testing.T) {
 		}
 		for _, c := range r.Checks {
 			if slices.ContainsFunc(c.Outcomes, func(o verdict.Outcome) bool { return o.Reason == verdict.Panicked }) {
-				t.Errorf("%s: %s panicked", fault, c.Titled())
+				t.Errorf("%s: %s panicked", fault, c.DisplayName())
 			}
 		}
 	}

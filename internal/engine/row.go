@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
@@ -57,8 +58,8 @@ func Declare(r Row) {
 		all = append(all, DiagnosingHistories)
 	}
 	check.It(r.Requirement, r.Title, append(all, func(ctx context.Context, net *check.Network) {
-		name := spec.CheckName(r.Requirement, r.Title)
-		if id := spec.DefaultCheckNames().ID(name); id != name && id != r.ID {
+		name := checkid.Name(r.Requirement, r.Title)
+		if id := checkid.Of(name); id != name && id != r.ID {
 			check.Abort("the row has the ID %s, but fixtures/checknames.yaml makes it %s", r.ID, id)
 		}
 		r.run(ctx, net)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
@@ -125,7 +126,7 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = implementation.Close(context.Background()) })
 		j.run = report.Run{Candidate: implementation.Describe(), Seed: 1, Planned: 1}
-		turns = append(turns, runner.Turn{Only: map[string]bool{spec.CheckName(spec.ProxyEveryWay, name): true}, Options: runner.Options{
+		turns = append(turns, runner.Turn{Only: map[string]bool{checkid.Name(spec.ProxyEveryWay, name): true}, Options: runner.Options{
 			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e check.Event) {
 				if e.Result != nil {
 					j.results = append(j.results, *e.Result)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -72,7 +73,7 @@ func lastAccepting(deviations []*Expectation, c *bug.Case) *Expectation {
 // blocks reports whether the entry's bug is said to break the set-up of check c, which left outcome o inconclusive.
 func (x *Expectation) blocks(c *CheckVerdict, o *check.Outcome) bool {
 	return x.Own && x.Blocks != "" && o.Reason == verdict.Precondition &&
-		(x.Blocks.Has(spec.DefaultCheckNames().ID(c.Check)) || x.Blocks.Has(string(o.Requirement)) && (x.Listed || x.known().AppliesTo(c.Check)))
+		(x.Blocks.Has(checkid.Of(c.Check)) || x.Blocks.Has(string(o.Requirement)) && (x.Listed || x.known().AppliesTo(c.Check)))
 }
 
 // accepted returns the requirements whose outcome is a known deviation, in the form of verdict.Record.Accepted.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -248,7 +249,7 @@ func commonestEntry(lines []*baselineLine) (best *baselineEntry) {
 func (u *baselineUpdate) listBlockedChecksOf(m *retester) {
 	shown := slices.DeleteFunc(u.entriesFor(m), func(e *baselineEntry) bool { return !slices.ContainsFunc(e.deviations(), m.shows) })
 	for _, o := range m.outcomesIn(verdict.Inconclusive) {
-		id := spec.DefaultCheckNames().ID(o.check.Check)
+		id := checkid.Of(o.check.Check)
 		switch {
 		case !isMust(o.Requirement), slices.ContainsFunc(shown, func(e *baselineEntry) bool { return e.blocks(o.check, o.Outcome) }):
 			continue

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -45,7 +46,7 @@ func TestNoPartOfAFileIsDroppedSilently(t *testing.T) {
 }
 
 func TestAnEntryCanNameItsCheckByID(t *testing.T) {
-	file, title := remoteAnswerYAML+"  check: proxy-external-local-drops-1", spec.DefaultCheckNames()[localDropsID][0]
+	file, title := remoteAnswerYAML+"  check: proxy-external-local-drops-1", checkid.Listed()[localDropsID][0]
 	if exitCodeWith(t, file, resultWithFailedCases(localDropsID, title, remoteAnswerOverUDP)) != 0 || exitCodeWith(t, file, resultWithFailedCases(localDropsID, "another", remoteAnswerOverUDP)) != 1 {
 		t.Error("the entry does not cover exactly that check")
 	}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -164,7 +165,7 @@ func (e *baselineEntry) toYAML() *yaml.Node {
 		return e.node
 	}
 	x := e.Expectation
-	x.Own, x.Listed, x.Line, x.Check = false, false, 0, spec.DefaultCheckNames().ID(x.Check)
+	x.Own, x.Listed, x.Line, x.Check = false, false, 0, checkid.Of(x.Check)
 	node := yamlOf(x)
 	node.Style, node.HeadComment = 0, strings.Join(e.comments, "\n")
 	if _, blocks := yamlfile.Member(node, "blocks"); blocks != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -76,7 +77,7 @@ func (b *BaselineRun) triedCasesOf(f failure, job Experiment) bool {
 		}
 	}
 	job.Seed = cmp.Or(f.check.Seed, job.Seed)
-	return !slices.Contains(b.Untried, spec.DefaultCheckNames().ID(f.check.Check)) && (!f.dependsOnSeed() || b.generatesCasesOf(job)) &&
+	return !slices.Contains(b.Untried, checkid.Of(f.check.Check)) && (!f.dependsOnSeed() || b.generatesCasesOf(job)) &&
 		(!f.foundByChance() || len(b.Untried) == 0 && b.includes(job))
 }
 

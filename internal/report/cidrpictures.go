@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/words"
 )
 
@@ -76,7 +77,7 @@ func cidrPicturesOf(c *CheckVerdict) (all []cidrPicture) {
 		if bits := cidr.Addr().BitLen() - cidr.Bits(); err != nil || bits > 30 || bits < 2 {
 			continue
 		}
-		p := cidrPicture{Bands: check.BandsOf(cidr), CIDR: cidr, Requirement: c.primaryRequirement(), Check: spec.CheckTitle(c.Check), Note: e.Value}
+		p := cidrPicture{Bands: check.BandsOf(cidr), CIDR: cidr, Requirement: c.primaryRequirement(), Check: checkid.Title(c.Check), Note: e.Value}
 		class, stored := c.classAndResult(p.Requirement)
 		p.Class, p.Result = class, words.Result(stored)
 		offsets, early := e.Addresses.Offsets, 0

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
@@ -124,7 +124,7 @@ func parseExpectations(name string, data []byte) (f expectationsFile, err error)
 		}
 		e.Line = line
 		if e.Check != "" {
-			e.Check = resolveCheckID(e.Check)
+			e.Check = checkid.Resolve(e.Check)
 		}
 	}
 	return f, errors.Join(problems...)
@@ -164,17 +164,4 @@ func (e *fileEntry) problems() (problems []error) {
 	bad(err != nil && e.Expires != "", "expires %q is not a date like 2027-01-31", e.Expires)
 	bad(e.Expires == "" && e.WaitsFor != "", "waitsFor is set (%s), so expires must give a review date", e.WaitsFor)
 	return problems
-}
-
-// resolveCheckID resolves a check ID, such as proxy-hairpin-2, to the check's name. It returns any other text unchanged.
-func resolveCheckID(id string) string {
-	if i := strings.LastIndex(id, "-"); i >= 0 {
-		names := spec.DefaultCheckNames()
-		for _, title := range names[spec.ID(id[:i])] {
-			if name := id[:i] + ": " + title; names.ID(name) == id {
-				return name
-			}
-		}
-	}
-	return id
 }

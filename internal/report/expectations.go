@@ -177,7 +177,7 @@ func CheckPublished() error {
 }
 
 func (x *Expectation) known() *bug.Known {
-	return &bug.Known{Bug: bug.Bug{Requirement: x.Requirement, Pattern: x.Pattern}, Check: x.Check, Own: x.Own, Listed: x.Listed}
+	return &bug.Known{Bug: bug.Bug{Requirement: x.Requirement, Pattern: x.Pattern}, Check: x.Check, AlsoChecks: x.rewordedChecks(), Own: x.Own, Listed: x.Listed}
 }
 
 // AppliesTo reports whether the version and the proxy mode of an implementation are those of the expectation.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 )
 
 // Limits on the list of failures in the terminal. The report files show more.
@@ -131,7 +132,7 @@ func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 // focusPattern returns the --focus pattern that selects only this check.
 func (c *CheckVerdict) focusPattern() string {
 	// A user-written check has no ID, so its name is used. The wildcard "?" replaces the characters at which --focus would split the name.
-	return strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(c.Check))
+	return strings.NewReplacer(": ", ":?", ",", "?").Replace(checkid.Of(c.Check))
 }
 
 // BreaksMust reports whether the check failed a MUST requirement without a known deviation, which means that the run cannot pass.

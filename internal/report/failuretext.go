@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -43,7 +44,7 @@ func (v *failureView) heading(p Palette) string {
 	if v.Check.For(v.Requirement.ID).KnownDeviation != nil {
 		word = p.Yellow + "KNOWN DEVIATION" + p.Reset
 	}
-	return word + "  " + visible(cmp.Or(string(v.Requirement.ID), v.Check.Titled())+parenthesizedSuffix(string(v.Requirement.Level)))
+	return word + "  " + visible(cmp.Or(string(v.Requirement.ID), v.Check.DisplayName())+parenthesizedSuffix(string(v.Requirement.Level)))
 }
 
 // text renders the failure within the display limits b, and appends the given details.
@@ -69,7 +70,7 @@ func (v *failureView) text(p Palette, b displayLimits, further ...detail) string
 	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "engine/") || strings.HasPrefix(location, "proxy/row") { // the assertion is in shared code, so point to the check instead
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
-	title := cmp.Or(idAndTitle(v.Check.Check), spec.CheckTitle(v.Check.Check))
+	title := cmp.Or(idAndTitle(v.Check.Check), checkid.Title(v.Check.Check))
 	if !strings.Contains(title, v.Check.ServiceCIDR) {
 		title = check.DisplayName(title, v.Check.ServiceCIDR)
 	}
@@ -282,8 +283,8 @@ func parenthesizedSuffix(remark string) string {
 
 // idAndTitle returns "ID: title" for the named check. It returns "" for a user-written check, which has no ID.
 func idAndTitle(name string) string {
-	if id := spec.DefaultCheckNames().ID(name); id != name {
-		return id + ": " + spec.CheckTitle(name)
+	if id := checkid.Of(name); id != name {
+		return id + ": " + checkid.Title(name)
 	}
 	return ""
 }

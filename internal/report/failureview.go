@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/nodenames"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -149,7 +150,7 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 	v := views[0]
 	for _, other := range views[1:] {
 		v.unreachedMusts = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.unreachedMusts, other.unreachedMusts))))
-		if title := spec.CheckTitle(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
+		if title := checkid.Title(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
 			v.OtherChecks = append(v.OtherChecks, title)
 		}
 		v.hasScript = v.hasScript || other.hasScript

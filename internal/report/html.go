@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
 )
@@ -86,7 +87,7 @@ func newPageFailures(views []failureView) (all []pageFailure) {
 		if v.Table != nil {
 			v.Findings = slices.Concat(v.Table.Legend, v.Findings)
 		}
-		all = append(all, pageFailure{v, v.relatedDetails(fullLimits), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
+		all = append(all, pageFailure{v, v.relatedDetails(fullLimits), check.DisplayName(checkid.Title(v.Check.Check), v.Check.ServiceCIDR)})
 	}
 	return all
 }
@@ -202,7 +203,7 @@ func severityOfClass(class string) int {
 }
 
 func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
-	title := spec.CheckTitle(c.Check)
+	title := checkid.Title(c.Check)
 	x := checkView{CheckVerdict: c, Title: title, Under: c.primaryRequirement()}
 	x.Whole, x.Gap = x.Under == id, c.Gap(id)
 	x.Class, x.Words = c.classAndResult(id)

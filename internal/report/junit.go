@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -161,7 +162,7 @@ func (c *CheckVerdict) junit() junitCase {
 // junitBody is the text of a failure or an error. It has the title, which the name of the test case lacks.
 func (c *CheckVerdict) junitBody() string {
 	if c.Failure == nil {
-		return c.Titled() + "\n" + c.Reason + c.judgedBy() + "\n"
+		return c.DisplayName() + "\n" + c.Reason + c.judgedBy() + "\n"
 	}
 	return failureText(c)
 }
@@ -169,7 +170,7 @@ func (c *CheckVerdict) junitBody() string {
 // aboutText names the check and its requirements. Jenkins' xUnit plugin rejects a file whose test cases have properties.
 func (c *CheckVerdict) aboutText() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "check: %s\n", c.Titled())
+	fmt.Fprintf(&b, "check: %s\n", c.DisplayName())
 	for _, id := range c.Requirements {
 		known := spec.Default().Get(id)
 		if known == nil {
@@ -192,7 +193,7 @@ func (c *CheckVerdict) Red() bool {
 
 // StableName names the check and its range, the same when its title is reworded.
 func (c *CheckVerdict) StableName() string {
-	name := spec.DefaultCheckNames().Stable(c.Check)
+	name := checkid.JUnitName(c.Check)
 	if c.ServiceCIDR != "" {
 		name += " [" + c.ServiceCIDR + "]"
 	}
@@ -272,11 +273,6 @@ func (j *junitCase) skipError() {
 	if j.Error != nil {
 		j.Skipped, j.Error = &junitMessage{Message: "not tested: " + j.Error.Message}, nil
 	}
-}
-
-// DisplayName is the check's name with its range.
-func (c *CheckVerdict) DisplayName() string {
-	return check.DisplayName(c.Check, c.ServiceCIDR)
 }
 
 func seconds(s float64) string { return fmt.Sprintf("%.3f", s) }

@@ -65,7 +65,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 		if !l.ShowKnownDeviations {
 			return
 		}
-		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.Titled()))
+		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.DisplayName()))
 		fmt.Fprint(w, indentLines(c.KnownDeviation.Reason))
 	case c.Verdict == check.NonConformant:
 		for _, v := range c.failureViews() {
@@ -76,7 +76,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 			l.failedRequirements = append(append(l.failedRequirements, id), v.Also...)
 			l.failureCount++
 			if l.Brief || l.failureCount > maxFullFailures {
-				l.pendingFailures = append(l.pendingFailures, cmp.Or(string(id), c.Titled())+parenthesizedSuffix(string(v.Requirement.Level)))
+				l.pendingFailures = append(l.pendingFailures, cmp.Or(string(id), c.DisplayName())+parenthesizedSuffix(string(v.Requirement.Level)))
 				l.flush(w)
 			} else {
 				fmt.Fprint(w, v.text(p, briefLimits))
@@ -84,7 +84,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 		}
 	case c.Verdict == check.Unknown && !l.printedReasons[normalizeReason(c.Reason)]:
 		const word = "inconclusive"
-		lines := slices.Concat(wrapWithPrefixes(word+"  ", "      ", c.Titled()), wrapWithPrefixes("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
+		lines := slices.Concat(wrapWithPrefixes(word+"  ", "      ", c.DisplayName()), wrapWithPrefixes("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
 		if !l.allowLines(len(lines)) { // the final summary prints the reason anyway
 			return
 		}

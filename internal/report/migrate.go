@@ -1,9 +1,11 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -33,6 +35,36 @@ type earlierFields struct {
 	// caveat is the translation key of a sentence about what the report does not record.
 	caveat string
 }
+
+// renameChecks gives the checks of an earlier catalogue their current names.
+func (r *Report) renameChecks() {
+	if r.Catalogue == spec.Digest() {
+		return
+	}
+	for i := range r.Checks {
+		r.Checks[i].Check = cmp.Or(catalogues.CurrentNames()[r.Checks[i].Check], r.Checks[i].Check)
+	}
+}
+
+// rewordedChecks returns the checks that the entry's pattern matched under an earlier title.
+func (x *Expectation) rewordedChecks() (names []string) {
+	if !x.Own || x.Listed || x.Check == "" {
+		return nil
+	}
+	if cached, ok := rewordedByPattern.Load(x.Check); ok {
+		return cached.([]string)
+	}
+	matches := spec.Glob(x.Check)
+	for earlier, name := range catalogues.CurrentNames() {
+		if matches(earlier) && !matches(name) {
+			names = append(names, name)
+		}
+	}
+	rewordedByPattern.Store(x.Check, names)
+	return names
+}
+
+var rewordedByPattern sync.Map
 
 // migrate fills in what the report's revision did not store. It changes no stored value.
 func (r *Report) migrate() {

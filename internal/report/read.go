@@ -78,6 +78,7 @@ func Decode(data []byte) (*Report, error) {
 	if err := json.Unmarshal(data, &r); err != nil {
 		return nil, fmt.Errorf("not a valid report: %w", err)
 	}
+	r.renameChecks()
 	if problems := r.Problems(); len(problems) > 0 {
 		return nil, problems[0]
 	}

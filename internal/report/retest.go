@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -49,7 +50,7 @@ func (r *Report) newRetester() *retester {
 		m.unfinishedChecks[o.Requirement] = append(m.unfinishedChecks[o.Requirement], o.check.Check)
 	}
 	for i := range r.Checks {
-		id := spec.DefaultCheckNames().ID(r.Checks[i].Check)
+		id := checkid.Of(r.Checks[i].Check)
 		m.resultsByCheck[id] = append(m.resultsByCheck[id], &r.Checks[i])
 	}
 	return m
@@ -151,7 +152,7 @@ func (m *retester) passedInFull(id spec.ID, cidr string) bool {
 
 // resultOfSameCheck returns this run's result for the check that produced f in the other run, or nil.
 func (m *retester) resultOfSameCheck(f failure, other *retester) *CheckVerdict {
-	name := spec.DefaultCheckNames().ID(f.check.Check)
+	name := checkid.Of(f.check.Check)
 	results := m.resultsByCheck[name]
 	if i := slices.IndexFunc(results, func(c *CheckVerdict) bool { return c.ServiceCIDR == f.check.ServiceCIDR }); i >= 0 {
 		return results[i]

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -94,7 +95,7 @@ func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 		}
 		run.Selection.Baseline = &BaselineRun{Experiment{Seed: 1}, []string{string(localDropsID) + ": b", string(spec.ProxyEveryWay) + ": b"}}
 		for i, name := range run.Selection.Baseline.Untried {
-			run.Selection.Baseline.Untried[i] = spec.DefaultCheckNames().ID(name)
+			run.Selection.Baseline.Untried[i] = checkid.Of(name)
 		}
 		job := Build(run, c.results)
 		if regressed, untried := job.SinceBaseline(); job.ExitCode() != 1 || len(regressed) > 0 != (c.want == isNew) || len(untried) > 0 == (c.want == isNew) {

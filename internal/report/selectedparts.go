@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -37,7 +38,7 @@ func (r *Report) selectedParts(catalogue *spec.Catalogue) (parts []verdict.Part)
 		return p
 	}
 	for _, pattern := range union(s.Focus) {
-		matches, p := spec.Glob(pattern), verdict.Part{Name: focusPartPrefix + spec.DefaultCheckNames().ID(pattern)}
+		matches, p := spec.Glob(pattern), verdict.Part{Name: focusPartPrefix + checkid.Of(pattern)}
 		for i := range catalogue.Requirements {
 			if id := catalogue.Requirements[i].ID; matches(string(id)) {
 				p.Requirements = append(p.Requirements, id)
@@ -46,7 +47,7 @@ func (r *Report) selectedParts(catalogue *spec.Catalogue) (parts []verdict.Part)
 		if b := spec.BehaviorNamed(pattern); b != nil {
 			p.Behavior = b.Name
 		} else if p.Requirements == nil {
-			p = checksWhere(p.Name, func(c *CheckVerdict) bool { return spec.MatchesCheck(matches, c.Check) })
+			p = checksWhere(p.Name, func(c *CheckVerdict) bool { return matches(c.Check) })
 		}
 		parts = append(parts, p)
 	}

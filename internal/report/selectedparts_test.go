@@ -7,12 +7,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // listedCheck returns a result of the first check of a requirement, under the name that the catalogue has.
 func listedCheck(id spec.ID, state verdict.State) check.Result {
-	r := check.Result{Suite: string(spec.Default().Get(id).Area), Check: string(id) + ": " + spec.DefaultCheckNames()[id][0]}
+	r := check.Result{Suite: string(spec.Default().Get(id).Area), Check: string(id) + ": " + checkid.Listed()[id][0]}
 	return r.WithOutcomes([]check.Outcome{{Requirement: id, State: state, Evidence: "the cause"}})
 }
 

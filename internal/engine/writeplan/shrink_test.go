@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	checkrunner "github.com/service-conformance/conformance/internal/run/runner"
@@ -52,7 +53,7 @@ func TestEachLeakFailsItsOwnRequirement(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = implementation.Close(context.Background()) })
-		turns = append(turns, checkrunner.Turn{Only: map[string]bool{spec.CheckName(spec.AllocUnique, name): true}, Options: checkrunner.Options{
+		turns = append(turns, checkrunner.Turn{Only: map[string]bool{checkid.Name(spec.AllocUnique, name): true}, Options: checkrunner.Options{
 			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e check.Event) {
 				if e.Result == nil {
 					return

@@ -1,14 +1,19 @@
 package catalogues
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 )
 
 // recordSet is a catalogue index as a set of JSON lines. The file of each catalogue version lists the lines that it removes from the previous version
@@ -81,6 +86,7 @@ func (all recordSet) index() (*Index, error) {
 		case err != nil:
 			return nil, err
 		case r.Check != nil:
+			r.Check.Name = cmp.Or(checkid.NameInJUnit(r.Check.Stable), r.Check.Name)
 			index.Checks[r.Check.Name] = append(index.Checks[r.Check.Name], *r.Check)
 		case r.Deviation != nil:
 			index.Deviations = append(index.Deviations, *r.Deviation)
@@ -120,3 +126,18 @@ func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error
 	}
 	return indexFileName(version), all.diffFrom(previous), nil
 }
+
+// CurrentNames maps the name that a check had in any catalogue to the name that it has now.
+var CurrentNames = sync.OnceValue(func() map[string]string {
+	names := map[string]string{}
+	for _, p := range spec.Publications() {
+		data, _ := fixtures.Catalogues.ReadFile(indexFileName(p.Version)) // `make verify` has read and decoded it
+		for line := range bytes.Lines(data) {
+			var r record
+			if bytes.HasPrefix(line, []byte(`+{"check"`)) && json.Unmarshal(line[1:], &r) == nil {
+				names[r.Check.Name] = cmp.Or(checkid.NameInJUnit(r.Check.Stable), r.Check.Name)
+			}
+		}
+	}
+	return names
+})

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
@@ -24,7 +25,7 @@ import (
 type Index struct {
 	// Requirements holds the requirements without their statements, sources or notes.
 	Requirements *spec.Catalogue
-	// Checks maps a check's name to each definition that it has had. A check's code can change while the catalogue's digest stays the same.
+	// Checks maps a check's current name to each definition that it has had. A check's code can change while the catalogue's digest stays the same.
 	Checks map[string][]Check
 	// Deviations are all the known deviations that were built in while the catalogue was current.
 	Deviations []Deviation
@@ -99,16 +100,6 @@ func Requirements(digest string) *spec.Catalogue {
 		return index.Requirements
 	}
 	return nil
-}
-
-// StableName returns a name for the check that stays the same across catalogues, even if its title was reworded.
-func StableName(digest, name string) string {
-	if digest != spec.Digest() {
-		if index := Lookup(digest); index != nil && len(index.Checks[name]) > 0 {
-			return index.Checks[name][0].Stable
-		}
-	}
-	return spec.DefaultCheckNames().Stable(name)
 }
 
 // CurrentChecks returns the declared checks, keyed by name. If none are given, it returns the checks in the binary's own index, which is
@@ -200,4 +191,14 @@ func (all recordSet) addDeviations(fsys fs.FS) error {
 		}
 	}
 	return nil
+}
+
+// StableName returns a name for the check that stays the same across catalogues, even if its title was reworded.
+func StableName(digest, name string) string {
+	if digest != spec.Digest() {
+		if index := Lookup(digest); index != nil && len(index.Checks[name]) > 0 {
+			return index.Checks[name][0].Stable
+		}
+	}
+	return checkid.JUnitName(name)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 )
 
 // Invariants takes the place of a check's ID for the cases with Facts.Invariant.
@@ -15,6 +16,8 @@ type Known struct {
 	Bug
 	// Check limits the deviation to the checks that this glob matches. If Listed is set, it is the ID of one check.
 	Check string `json:"check,omitempty"`
+	// AlsoChecks names further checks that it applies to.
+	AlsoChecks []string `json:"alsoChecks,omitempty"`
 	// Own marks an entry from the user's expectations file. Listed marks one of the failures that a baseline lists for a bug.
 	Own    bool `json:"own,omitempty"`
 	Listed bool `json:"listed,omitempty"`
@@ -37,7 +40,7 @@ type Case struct {
 func (c *Case) Listed() Known {
 	k := Known{Bug: Bug{Requirement: cmp.Or(c.Breaks, c.Requirement), Pattern: c.Pattern()}, Check: Invariants, Own: true, Listed: true}
 	if !c.Invariant {
-		k.Check = spec.DefaultCheckNames().ID(c.Check)
+		k.Check = checkid.Of(c.Check)
 	}
 	return k
 }
@@ -62,9 +65,9 @@ func (k *Known) Accepts(c *Case) bool {
 // AppliesTo reports whether the deviation can accept a failure of the check with this name.
 func (k *Known) AppliesTo(check string) bool {
 	if k.Listed {
-		return k.Check == spec.DefaultCheckNames().ID(check)
+		return k.Check == checkid.Of(check)
 	}
-	return k.Check == "" || spec.MatchesCheck(spec.Glob(k.Check), check)
+	return k.Check == "" || spec.Glob(k.Check)(check) || slices.Contains(k.AlsoChecks, check)
 }
 
 // ExpectedIn reports whether the deviation says that a check with these requirements is likely to fail.

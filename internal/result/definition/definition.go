@@ -6,7 +6,7 @@ import "github.com/service-conformance/conformance/framework/spec"
 // Check says what a check tests and when it applies.
 type Check struct {
 	Name         string            `json:"name"`
-	Stable       string            `json:"stable"` // an identifier that stays the same if the check is renamed; see spec.CheckNames
+	Stable       string            `json:"stable"` // an identifier that stays the same if the check is renamed; see checkid.List
 	Suite        string            `json:"suite"`
 	Requirements []spec.ID         `json:"requirements"`
 	ServiceCIDRs []string          `json:"serviceCIDRs,omitempty"`

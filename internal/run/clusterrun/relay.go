@@ -38,9 +38,9 @@ func (r Relay) Planned(checks map[string]time.Duration) { r.send(progressRecord{
 // Event tells the parent that a check has started, made progress or stopped.
 func (r Relay) Event(e check.Event) {
 	if e.Result == nil && e.Postponed == "" {
-		r.send(progressRecord{Started: e.Titled(), Check: e.DisplayName(), Step: e.Step})
+		r.send(progressRecord{Started: e.DisplayName(), Check: e.DisplayName(), Step: e.Step})
 	} else {
-		r.send(progressRecord{Stopped: e.Titled()})
+		r.send(progressRecord{Stopped: e.DisplayName()})
 	}
 }
 

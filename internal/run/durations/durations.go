@@ -14,18 +14,19 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
-// Records holds the durations of checks on kind in milliseconds, keyed by check name and then by Service CIDR. hack/durations records them.
+// Records holds the durations of checks on kind in milliseconds, keyed by check ID and then by Service CIDR. hack/durations records them.
 type Records map[string]map[string]int64
 
-// Milliseconds returns the named check's duration on cidr or, if none is recorded, its longest duration. It returns 0 for an unknown check.
-func (r Records) Milliseconds(name, cidr string) int64 {
-	return cmp.Or(r[name][cidr], slices.Max(slices.AppendSeq([]int64{0}, maps.Values(r[name]))))
+// Milliseconds returns a check's duration on cidr or, if none is recorded, its longest duration. It returns 0 for an unknown check.
+func (r Records) Milliseconds(id, cidr string) int64 {
+	return cmp.Or(r[id][cidr], slices.Max(slices.AppendSeq([]int64{0}, maps.Values(r[id]))))
 }
 
-// SlowSuffix is appended to a check's name in Records if the check has a separate, very different duration for runs with --slow.
+// SlowSuffix is appended to a check's ID in Records if the check has a separate, very different duration for runs with --slow.
 const SlowSuffix = " --slow"
 
 //go:embed durations.json
@@ -73,7 +74,7 @@ func (i Item) Key() string { return check.DisplayName(i.Name, i.ServiceCIDR) }
 
 // ID is like Key, but uses the check's short ID instead of its full name.
 func (i Item) ID() string {
-	return check.DisplayName(spec.DefaultCheckNames().ID(i.Name), i.ServiceCIDR)
+	return check.DisplayName(checkid.Of(i.Name), i.ServiceCIDR)
 }
 
 // serverStartCost is the time that starting an extra API server adds to a run, because the startup takes CPU from the checks.
@@ -97,7 +98,7 @@ func Items(s runner.Selection) (items []Item) {
 		}
 		if !d.Slow || s.Slow {
 			item.Alone, item.Time = expectedDurations(d, cidr, own, s.Slow, s.Essential)
-			if long, _ := d.Scheduling(); long && recordedDurations()[d.Name] == nil {
+			if long, _ := d.Scheduling(); long && recordedDurations()[checkid.Of(d.Name)] == nil {
 				item.Alone = 3 * time.Minute // the check is marked as long but has no recorded duration: assume the worst, so that it starts early
 			}
 		}
@@ -111,7 +112,7 @@ func expectedDurations(d *check.Declaration, cidr, own string, slow, essential b
 	if d.Traffic {
 		took, overlap = defaultTrafficDuration, trafficCheckConcurrency
 	}
-	name := recordedDurations().Key(d.Name, slow, essential)
+	name := recordedDurations().Key(checkid.Of(d.Name), slow, essential)
 	took = cmp.Or(time.Duration(recordedDurations().Milliseconds(name, cmp.Or(cidr, own)))*time.Millisecond, took)
 	if d.SerialOn(cidr, own) {
 		return took, took

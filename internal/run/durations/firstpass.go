@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -69,7 +70,7 @@ func scoreChecks(items []Item) map[string]float64 {
 	}
 	worth, totals, behaviors := map[string]float64{}, map[string]float64{}, map[string]string{}
 	for _, i := range items {
-		id := spec.DefaultCheckNames().ID(i.Name)
+		id := checkid.Of(i.Name)
 		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
 		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
 			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(baseScoreBonus, firstGeneratedCheckBonus*float64(boolToInt(i.IsFirstSlice())))

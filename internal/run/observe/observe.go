@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 )
 
 // enableEnvVar is the environment variable that registers the observers as checks.
@@ -50,7 +51,7 @@ const observerRequirement = spec.ProxyClusterIPReachable
 
 func (o *observer) title() string { return "observes " + string(o.declarations[0]) }
 
-func (o *observer) name() string { return spec.CheckName(observerRequirement, o.title()) }
+func (o *observer) name() string { return checkid.Name(observerRequirement, o.title()) }
 
 func (o *observer) loadBalancersNeeded() int {
 	if slices.Contains(o.declarations, spec.LoadBalancers) {

@@ -7,7 +7,7 @@ import (
 	"al.essio.dev/pkg/shellescape"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/quick"
@@ -51,7 +51,7 @@ func (p *Plan) baselineRun() *report.BaselineRun {
 	now.Shard, now.Done = candidate.Shard{}, nil // so that all shards and clusters compute the same result
 	for _, d := range now.Plan().Selected() {
 		if !tried[d.Name] && (p.Slow || !d.Slow) {
-			b.Untried = append(b.Untried, spec.DefaultCheckNames().ID(d.Name))
+			b.Untried = append(b.Untried, checkid.Of(d.Name))
 		}
 	}
 	slices.Sort(b.Untried)

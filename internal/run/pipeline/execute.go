@@ -183,7 +183,7 @@ func (e *execution) recordEvent(event check.Event) {
 	}
 	var text strings.Builder
 	if event.Postponed != "" {
-		e.log.Postpone(&text, event.Titled(), event.Postponed)
+		e.log.Postpone(&text, event.DisplayName(), event.Postponed)
 	}
 	if r := event.Result; r != nil {
 		e.results = append(e.results, *r)

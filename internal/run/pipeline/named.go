@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
@@ -69,7 +69,7 @@ func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) e
 // shortPattern returns a check's short ID if pattern is its full name. Any other pattern is returned unchanged.
 func shortPattern(pattern string) string {
 	if slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == pattern }) {
-		return spec.DefaultCheckNames().ID(pattern)
+		return checkid.Of(pattern)
 	}
 	return pattern
 }

@@ -78,11 +78,11 @@ func (s *runSchedule) priorities(run *runner.Options, spareNodes int) map[string
 func (s *runSchedule) trackEvent(e check.Event) {
 	switch {
 	case e.Step != nil:
-		s.running.Step(e.Titled(), *e.Step, time.Now())
+		s.running.Step(e.DisplayName(), *e.Step, time.Now())
 	case e.Result == nil && e.Postponed == "":
-		s.running.Start(e.Titled(), s.pendingItems[e.DisplayName()].Time, time.Now())
+		s.running.Start(e.DisplayName(), s.pendingItems[e.DisplayName()].Time, time.Now())
 	default:
-		s.running.Stop(e.Titled(), time.Now())
+		s.running.Stop(e.DisplayName(), time.Now())
 	}
 }
 

@@ -61,7 +61,7 @@ func NewProgress(out io.Writer, terminal bool, total int) *Progress {
 func (p *Progress) Event(e check.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	key := e.Titled()
+	key := e.DisplayName()
 	if e.Step != nil {
 		if a := p.running[key]; a != nil {
 			a.Note(*e.Step, e.Time)

@@ -22,7 +22,7 @@ func Specification() string {
 	return spec.Default().Markdown(func(id spec.ID) []string {
 		var names []string
 		for _, d := range checks[id] {
-			names = append(names, spec.TitledCheck(d.Name))
+			names = append(names, d.Name)
 		}
 		return names
 	})

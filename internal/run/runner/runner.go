@@ -24,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
@@ -203,7 +204,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		}
 		matches := spec.Glob(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
-			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return spec.MatchesCheck(matches, d.Name) })
+			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return matches(d.Name) })
 		if !known && spec.BehaviorNamed(f) == nil {
 			problems = append(problems, fmt.Errorf("no requirement and no check matches %q%s; `conformance list` shows them", f, meant(f)))
 		}
@@ -239,20 +240,18 @@ func (s *Selection) selects(d check.Declaration) bool {
 
 // matchAny reports whether one of the patterns matches the check's name, a behavior that it tests, or one of the requirements.
 func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bool {
-	id, _, _ := strings.Cut(d.Name, ": ")
-	titled := string(d.Requirements[0]) + ": " + d.Title
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		if strings.Contains(p, ":") && !strings.Contains(p, "*") && !strings.Contains(p, "?") { // --quick selects hundreds of checks by name
-			return p == d.Name || p == titled
+			return p == d.Name
 		}
-		if id == p && spec.DefaultCheckNames().Stable(d.Name) == p {
+		if checkid.JUnitName(d.Name) == p {
 			return true // its name in JUnit, which it keeps when it moves to another requirement
 		}
 		if b := spec.BehaviorNamed(p); b != nil {
 			return slices.ContainsFunc(requirements, b.Includes)
 		}
 		matches := spec.Glob(p)
-		return matches(d.Name) || matches(titled) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })
+		return matches(d.Name) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })
 	})
 }
 

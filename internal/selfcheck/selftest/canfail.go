@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -63,7 +63,7 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 		return failed
 	}
 	tryFaultsInRounds(ctx, open, failedBy, func(c candidateFaults, f *fault.Fault) {
-		id := spec.DefaultCheckNames().ID(c.check.Name)
+		id := checkid.Of(c.check.Name)
 		if f != nil {
 			s.recordResult(ctx, fmt.Sprintf("can fail    %-44s with %s", id, f.Name), func(card *Card) { card.FailsWith[c.check.Name] = f.Name })
 			return
@@ -100,7 +100,7 @@ var faultsCaughtByCheck = sync.OnceValue(func() map[string][]string {
 
 // sortFaultsByLikelihood puts the hinted fault first, then the faults that check d has caught, then the faults that break d's requirements.
 func sortFaultsByLikelihood(faults []*fault.Fault, d *check.Declaration, hint string) []*fault.Fault {
-	caught, rank := faultsCaughtByCheck()[spec.DefaultCheckNames().ID(d.Name)], map[*fault.Fault]int{}
+	caught, rank := faultsCaughtByCheck()[checkid.Of(d.Name)], map[*fault.Fault]int{}
 	for _, f := range faults {
 		signs := []bool{f.Name == hint, slices.Contains(caught, f.Name), breaksAny(f, d.Requirements[:1]), breaksAny(f, d.Requirements), true}
 		rank[f] = slices.Index(signs, true)

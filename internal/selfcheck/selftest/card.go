@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
@@ -86,7 +86,7 @@ func (c *Card) Summary() (text string, passed bool) {
 	add(len(c.FailsWith), len(c.FailsWith)+len(c.NeverFailed), 100, "checks fail with some fault")
 	list := func(what string, names []string) {
 		for _, name := range names {
-			text += what + ": " + spec.DefaultCheckNames().ID(name) + "\n"
+			text += what + ": " + checkid.Of(name) + "\n"
 		}
 	}
 	list("fails only under another requirement", c.FailsOnlyOthers)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
@@ -56,7 +56,7 @@ func TestTheSummaryNamesEveryCheckThatNeverFailed(t *testing.T) {
 	}
 	text, _ := card.Summary()
 	for _, name := range card.NeverFailed {
-		if id := spec.DefaultCheckNames().ID(name); !strings.Contains(text, " "+id+"\n") {
+		if id := checkid.Of(name); !strings.Contains(text, " "+id+"\n") {
 			t.Errorf("%s is missing from\n%s", id, text)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -77,7 +77,7 @@ func whyEscaped(setupReport *report.Report, checkID string) string {
 	id, _, _ := strings.Cut(checkID, " ")
 	for _, c := range setupReport.Checks {
 		switch {
-		case spec.DefaultCheckNames().ID(c.Check) != id:
+		case checkid.Of(c.Check) != id:
 		case c.KnownDeviation != nil:
 			return "Kubernetes shows the same symptom"
 		case c.Failure != nil:

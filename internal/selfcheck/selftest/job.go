@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -78,7 +79,7 @@ func describeNotPassed(r *report.Report, onlyFatal bool) (lines []string) {
 	for _, c := range r.Checks {
 		for _, o := range c.Outcomes {
 			if v := o.State.Verdict(); (v == verdict.Failed || v == verdict.Unknown) && (!onlyFatal || c.Effect != "" && isMust(o.Requirement)) {
-				lines = append(lines, fmt.Sprintf("%s %s in %s", o.Requirement, o.State, spec.DefaultCheckNames().ID(c.Check)))
+				lines = append(lines, fmt.Sprintf("%s %s in %s", o.Requirement, o.State, checkid.Of(c.Check)))
 			}
 		}
 	}

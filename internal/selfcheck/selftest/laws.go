@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -183,7 +184,7 @@ func describeHiddenFailures(first, both []check.Result) string {
 	for _, result := range both {
 		for c, n := range countFailedCases(&result) {
 			if n > known[c] {
-				id := spec.DefaultCheckNames().ID(result.Check)
+				id := checkid.Of(result.Check)
 				hidden = append(hidden, fmt.Sprintf("the baseline hides %s in %s: %s", c.requirement, id, c.facts.Pattern().Describe()))
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -34,7 +34,7 @@ func describePanics(results []check.Result) string {
 		r := &results[i]
 		if k := slices.IndexFunc(r.Outcomes, func(o check.Outcome) bool { return o.Reason == verdict.Panicked }); k >= 0 {
 			evidence, _, _ := strings.Cut(r.Outcomes[k].Evidence, "\n")
-			lines = append(lines, fmt.Sprintf("%s: %s", spec.DefaultCheckNames().ID(r.Check), evidence))
+			lines = append(lines, fmt.Sprintf("%s: %s", checkid.Of(r.Check), evidence))
 		}
 	}
 	return joinFirstFew(lines)

@@ -35,7 +35,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		{"kind", candidate.IPVS, ipvsLikeFaults + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
 		{"kind", candidate.IPVS, ipvsLikeFaults + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
 		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
-		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*to Services that come and go*", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
+		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*upper band while Services are repeatedly created and deleted", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
 	}
 	runs, results := make([]report.Run, len(cases)), make([][]check.Result, len(cases))
 	var turns []runner.Turn
@@ -57,7 +57,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 			}
 		}
 		for _, d := range check.All() {
-			if spec.MatchesCheck(spec.Glob(c.focus), d.Name) {
+			if spec.Glob(c.focus)(d.Name) {
 				turn.Only[d.Name], turn.Only[check.DisplayName(d.Name, setup.ServiceCIDR)] = true, true
 			}
 		}
