@@ -59,13 +59,21 @@ linters:
         candidate:
           list-mode: lax
           files: ["**/framework/candidate/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/testutil/leaktest]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/util, github.com/service-conformance/conformance/internal/testutil/leaktest]
           deny: *everything
         # From the lowest layer. Of framework/, internal/ imports only spec, candidate, check and the allocator's contract.
         util:
           list-mode: lax
           files: ["**/internal/util/**", "!$test"]
           allow:
+            - github.com/service-conformance/conformance/internal/util
+          deny: *everything
+        catalogue-and-contract:
+          list-mode: lax
+          files: ["**/internal/catalogue/**", "**/internal/contract/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
           deny: *everything
         result:
@@ -75,6 +83,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
           deny: *everything
         model:
@@ -84,6 +94,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/model
           deny: *everything
         check:
@@ -93,6 +105,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
             - github.com/service-conformance/conformance/framework/check
@@ -104,6 +118,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/framework/reference/allocator
             - github.com/service-conformance/conformance/internal/tier
           deny: *everything
@@ -114,6 +130,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
             - github.com/service-conformance/conformance/framework/check
@@ -126,6 +144,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/report
@@ -137,6 +157,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
             - github.com/service-conformance/conformance/framework/check
@@ -151,6 +173,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
             - github.com/service-conformance/conformance/framework/check
@@ -176,6 +200,8 @@ linters:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
             - github.com/service-conformance/conformance/framework/check

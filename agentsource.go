@@ -7,5 +7,5 @@ import "embed"
 // AgentSource holds everything in this module that cmd/conformance-agent is built from. A binary from `go install` has no prebuilt agent,
 // and compiles one from it when needed.
 //
-//go:embed go.mod go.sum cmd/conformance-agent/*.go internal/tier/agent/*.go internal/tier/traffic/*.go framework/candidate/*.go framework/spec/*.go internal/util/releases/*.go fixtures
+//go:embed go.mod go.sum cmd/conformance-agent/*.go internal/tier/agent/*.go internal/tier/traffic/*.go framework/candidate/*.go framework/spec/*.go internal/util/releases/*.go internal/util/insist/*.go internal/util/testobjects/*.go fixtures
 var AgentSource embed.FS

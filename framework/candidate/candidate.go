@@ -11,8 +11,6 @@ import (
 	"net/netip"
 	"slices"
 
-	networkingv1 "k8s.io/api/networking/v1"
-
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -215,29 +213,6 @@ type Access struct {
 	Direct http.RoundTripper `json:"-"`
 }
 
-// RunLabel marks every object that a run creates in a shared place. Its value tells runs apart; what a tier starts for itself has another one than the
-// namespaces of the checks.
-const RunLabel = "service-conformance/run"
-
-// HoldFinalizer is the finalizer with which a check delays the deletion of an object that it did not create.
-const HoldFinalizer = "service-conformance/hold"
-
-// CheckAnnotation is set on each namespace that a check creates. Its value is the name of the check.
-const CheckAnnotation = "service-conformance/check"
-
-// PodSecurityLabel selects the Pod Security Standard that a namespace enforces.
-const PodSecurityLabel = "pod-security.kubernetes.io/enforce"
-
-// SetupFailed appears in the reason of every check that is unknown because the run's own setup failed.
-const SetupFailed = "test setup failed: "
-
-// SpareLabel marks the nodes of a cluster that are no shared ones: the kube-proxy there is that of the check which has the node.
-const SpareLabel = "service-conformance/spare"
-
-// BalancerCleanup is the finalizer by which a Service waits until its load balancer is cleaned up (KEP-980). It belongs
-// to the controller that makes load balancers. If anything else removes it, a load balancer is left behind.
-const BalancerCleanup = "service.kubernetes.io/load-balancer-cleanup"
-
 // UnavailableError says that a candidate cannot offer what a check asks for, and why. The check is then not judged.
 type UnavailableError struct {
 	Reason string `json:"reason"`
@@ -250,18 +225,6 @@ type UnavailableError struct {
 }
 
 func (e *UnavailableError) Error() string { return e.Reason }
-
-// IPAddressStore is what a ControlPlane implements that can create IPAddress objects without requests.
-type IPAddressStore interface {
-	// StoreIPAddress has the effect of a create request, and takes ownership of the object. It is safe for concurrent use.
-	StoreIPAddress(*networkingv1.IPAddress) error
-}
-
-// Living is what a ControlPlane implements whose programs somebody watches.
-type Living interface {
-	// Alive returns nil while everything runs that the lease rests on; else it says which program ended by itself, and what it said last.
-	Alive(ctx context.Context) error
-}
 
 // NotBound makes an *UnavailableError of what the implementation is not bound to offer.
 func NotBound(format string, args ...any) error {
@@ -288,4 +251,22 @@ func AsUnavailable(err error) *UnavailableError {
 		return nil
 	}
 	return &UnavailableError{Reason: err.Error(), JudgedBy: u.JudgedBy, NotBound: u.NotBound, Restriction: u.Restriction}
+}
+
+// LimitNodes removes the capabilities that need more than n nodes.
+func (d *Description) LimitNodes(n int) {
+	for i, c := range []spec.Capability{spec.TwoNodes, spec.ThreeNodes} {
+		if n < i+2 && d.Has(c) {
+			d.Lacks = append(slices.Clip(d.Lacks), c)
+		}
+	}
+}
+
+// Misconfiguration is a service proxy setting that violates a requirement. It explains why a check fails; the check still counts as failed.
+type Misconfiguration struct {
+	Requirement spec.ID `json:"requirement"`
+	// From is the kind of client that is affected, such as "pod", spelled as in a known-deviations file. Empty means all clients.
+	From string `json:"from,omitempty"`
+	// Explanation names the setting, its effect and the fix.
+	Explanation string `json:"explanation"`
 }

@@ -25,13 +25,6 @@ type DataPlaneRequest struct {
 	LoadBalancers int `json:"loadBalancers,omitempty"`
 }
 
-// NamespaceLender is a ControlPlane or DataPlane that can give a check an existing namespace to reuse.
-type NamespaceLender interface {
-	// LentNamespace returns the namespace to reuse, or "". It has no Services at first. For a DataPlane, it also has no endpoints
-	// and no pods with a check's labels. The caller deletes the Services that it creates there, and Release removes everything else.
-	LentNamespace() string
-}
-
 // DataPlane is a set of nodes, pods and clients that can exchange traffic, together with their control plane. It is leased to one
 // check. Release removes the pods and nodes that the check started, and takes back the shared pods. Other checks use the same nodes at
 // the same time, but each has its own pods, extra nodes and clock. All methods are safe for concurrent use. An error means that the

@@ -14,8 +14,5 @@ func (s LoadBalancerSettings) IsZero() bool {
 	return s.Class == "" && len(s.Annotations) == 0 && len(s.SingleAddressPool) == 0
 }
 
-// SingleAddressPoolAnnotation makes the suite's own test load balancers use a pool that has only one address per IP family. Its value is ignored.
-const SingleAddressPoolAnnotation = "conformance.example.com/single-address-pool"
-
 // MaxLoadBalancers is how many load balancers a run requests from a cluster at a time. Clouds have quotas, and address pools are small.
 const MaxLoadBalancers = 6

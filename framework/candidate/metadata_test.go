@@ -8,25 +8,28 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // podSecurityLabelPolicy is a fake client that rejects a namespace that has a Pod Security label, unless its code field is 201.
 type podSecurityLabelPolicy struct {
-	createAndGetClient[*corev1.Namespace]
+	insist.Creator[*corev1.Namespace]
 	code     int32
 	requests int
 }
 
 func (p *podSecurityLabelPolicy) Create(_ context.Context, ns *corev1.Namespace, _ metav1.CreateOptions) (*corev1.Namespace, error) {
 	p.requests++
-	if p.code != http.StatusCreated && ns.Labels[PodSecurityLabel] != "" {
+	if p.code != http.StatusCreated && ns.Labels[testobjects.PodSecurityLabel] != "" {
 		return nil, &apierrors.StatusError{ErrStatus: metav1.Status{Code: p.code}}
 	}
 	return ns, nil
 }
 
 func TestTheRunsOwnPodSecurityLabelIsOptional(t *testing.T) {
-	labels := map[string]string{PodSecurityLabel: "privileged"}
+	labels := map[string]string{testobjects.PodSecurityLabel: "privileged"}
 	for name, c := range map[string]struct {
 		metadata            Metadata
 		code                int32

@@ -1,7 +1,6 @@
 package candidate
 
 import (
-	"context"
 	"slices"
 )
 
@@ -16,10 +15,4 @@ type Residue struct {
 // And returns the union of r and other.
 func (r Residue) And(other Residue) Residue {
 	return Residue{Looked: slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Looked, other.Looked)))), Left: slices.Concat(r.Left, other.Left)}
-}
-
-// Accountable is a Candidate that can list what a run has left behind, in the cluster and on this machine.
-type Accountable interface {
-	// CloseAndAccount closes the candidate, and lists what the run left behind. The parameter run is the RunLabel value of its namespaces.
-	CloseAndAccount(ctx context.Context, run string) (Residue, error)
 }

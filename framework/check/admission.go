@@ -15,6 +15,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // admission returns the known effects of the cluster's admission control, or nil if it has none.
@@ -78,9 +80,9 @@ func inTemporaryNamespace(ctx context.Context, lease candidate.ControlPlane, wha
 			err = e
 		}
 	}()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: purpose}}}
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{testobjects.RunLabel: purpose}}}
 	lease.Access().Metadata.AddTo(ns)
-	if _, err := candidate.Create(ctx, cp.client.CoreV1().Namespaces(), ns); err != nil {
+	if _, err := insist.Create(ctx, cp.client.CoreV1().Namespaces(), ns); err != nil {
 		return fmt.Errorf("create namespace %s: %w", name, err)
 	}
 	return probe(cp, name)

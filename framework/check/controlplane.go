@@ -28,7 +28,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // ControlPlane is what a check sees of the control plane under test: its ranges, a namespace that no other running check uses, and the API.
@@ -242,12 +245,12 @@ func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
 	cp.spaces = append(cp.spaces, name) // before it exists: whatever becomes of the request, clean looks for it
 	cp.mu.Unlock()
 	// An interruption must not cut the request off: the server could carry it out after clean has been here.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patiently(candidate.InsistTimeout))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patiently(insist.Timeout))
 	defer cancel()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: setup.RunID}}}
-	ns.Annotations = map[string]string{candidate.CheckAnnotation: cp.check}
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{testobjects.RunLabel: setup.RunID}}}
+	ns.Annotations = map[string]string{testobjects.CheckAnnotation: cp.check}
 	if cp.traffic { // some backends use the host network
-		ns.Labels[candidate.PodSecurityLabel] = "privileged"
+		ns.Labels[testobjects.PodSecurityLabel] = "privileged"
 	}
 	metadata := cp.lease.Access().Metadata
 	metadata.AddTo(ns)
@@ -267,12 +270,12 @@ func (cp *ControlPlane) live(lent string) {
 // ArrangeIPAddress creates an IPAddress that the check builds upon, without a request where the control plane allows it.
 // It is for checks that need thousands. The caller must not change the object afterwards.
 func (cp *ControlPlane) ArrangeIPAddress(ctx context.Context, address *networkingv1.IPAddress) error {
-	if store, ok := cp.lease.(candidate.IPAddressStore); ok && ctx.Err() == nil {
+	if store, ok := cp.lease.(contract.IPAddressStore); ok && ctx.Err() == nil {
 		cp.journal.obstruct(tooManyRequests)
 		cp.invariants.bands.rangesChanged.Store(true)
 		return store.StoreIPAddress(address)
 	}
-	_, err := candidate.Create(ctx, cp.client.NetworkingV1().IPAddresses(), address)
+	_, err := insist.Create(ctx, cp.client.NetworkingV1().IPAddresses(), address)
 	return err
 }
 
@@ -292,7 +295,7 @@ func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
 	var err error
 	ctx = context.WithValue(ctx, cleaningUp{}, true)
 	if cp.serial.Load() <= worthDeleting || !cp.Discardable() {
-		if err = cp.removeNamespaces(ctx); err != nil && cp.disturbance(candidate.Use{Outage: true}) != "" {
+		if err = cp.removeNamespaces(ctx); err != nil && cp.disturbance(contract.Use{Outage: true}) != "" {
 			err = cp.removeNamespaces(ctx)
 		}
 	}
@@ -343,7 +346,7 @@ func (cp *ControlPlane) removeNamespace(ctx context.Context, ns string) error {
 // Transient reports whether a later try may succeed. There was no response, or the server is busy or out of order.
 func Transient(err error) bool {
 	status := apierrors.APIStatus(nil)
-	return !errors.As(err, &status) || apierrors.IsTooManyRequests(err) || candidate.GaveUp(err)
+	return !errors.As(err, &status) || apierrors.IsTooManyRequests(err) || insist.GaveUp(err)
 }
 
 // One request deletes up to deletePage Services, and at least leastDeletePage of them. kube-apiserver cuts off a
@@ -367,7 +370,7 @@ func (cp *ControlPlane) deleteServices(ctx context.Context, ns string) error {
 	for {
 		n, err := cp.deletePageOfServices(ctx, ns, page)
 		switch {
-		case candidate.GaveUp(err) && page > leastDeletePage && ctx.Err() == nil:
+		case insist.GaveUp(err) && page > leastDeletePage && ctx.Err() == nil:
 			page /= 4
 		case err != nil || n != page: // more of them: the server knows no pages
 			return err
@@ -390,10 +393,10 @@ func (cp *ControlPlane) deletePageOfServices(ctx context.Context, ns string, pag
 	held := 0 // by the finalizers of others
 	for i := range deleted.Items {
 		svc := &deleted.Items[i]
-		if err := candidate.ReleaseService(ctx, cp.client.CoreV1().Services(ns), svc); err != nil {
+		if err := testobjects.ReleaseService(ctx, cp.client.CoreV1().Services(ns), svc); err != nil {
 			return 0, err
 		}
-		if candidate.FreeOfChecks(svc); len(svc.Finalizers) > 0 {
+		if testobjects.FreeOfChecks(svc); len(svc.Finalizers) > 0 {
 			held++
 		}
 	}

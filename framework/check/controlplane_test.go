@@ -14,8 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // statusCodeTransport is a fake server. It gets each request as "METHOD path" and returns a status code, or 0 for no response.
@@ -90,7 +90,7 @@ func TestCleaningDeletesServicesByPages(t *testing.T) {
 			n := min(limit, left)
 			list := corev1.ServiceList{TypeMeta: metav1.TypeMeta{Kind: "ServiceList", APIVersion: "v1"}, Items: make([]corev1.Service, n)}
 			for i := range min(n, want.held) {
-				list.Items[i].Finalizers = []string{candidate.BalancerCleanup}
+				list.Items[i].Finalizers = []string{testobjects.BalancerCleanup}
 			}
 			left -= max(0, n-want.held)
 			w.Header().Set("Content-Type", "application/json")

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // This file has the positive and negative controls. They bypass Services, and so tell a broken network from a broken proxy.
@@ -44,7 +45,7 @@ func (n *Network) verifyUnansweredClients(ctx context.Context, cases []Case, out
 }
 
 // verifyExternalRoute verifies that each external client that got no answer from an external IP can reach its node at
-// candidate.Witness, an address in the same network. A firewall between client and node may drop traffic to unassigned networks.
+// contract.Witness, an address in the same network. A firewall between client and node may drop traffic to unassigned networks.
 func (n *Network) verifyExternalRoute(ctx context.Context, unanswered []Case) {
 	ginkgo.GinkgoHelper()
 	if !n.description.Witnesses {
@@ -52,10 +53,10 @@ func (n *Network) verifyExternalRoute(ctx context.Context, unanswered []Case) {
 	}
 	var probes []candidate.Probe
 	for _, c := range unanswered {
-		if c.From.Gateway == "" || !candidate.IsExternal(c.To.Addr()) {
+		if c.From.Gateway == "" || !contract.IsExternal(c.To.Addr()) {
 			continue
 		}
-		to := netip.AddrPortFrom(candidate.Witness(c.To.Addr().Is6()), closedPort)
+		to := netip.AddrPortFrom(contract.Witness(c.To.Addr().Is6()), closedPort)
 		p := candidate.Probe{From: c.From, To: to, Protocol: corev1.ProtocolTCP, Count: 1, Timeout: 10 * time.Second, Repeats: udpRetransmissions}
 		if !slices.Contains(probes, p) {
 			probes = append(probes, p)

@@ -12,6 +12,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // exposure records what is needed to tell whether an outside event, such as an API server outage or a deleted namespace, disturbed a check.
@@ -40,8 +41,8 @@ func (t exposureTransport) RoundTrip(request *http.Request) (*http.Response, err
 }
 
 // disturbance describes any outside interference with the check, such as an API server outage or a deleted namespace, or returns "".
-func (cp *ControlPlane) disturbance(use candidate.Use) string {
-	lease, ok := cp.lease.(candidate.Disturbable)
+func (cp *ControlPlane) disturbance(use contract.Use) string {
+	lease, ok := cp.lease.(contract.Disturbable)
 	if !ok || ended() {
 		return ""
 	}
@@ -52,8 +53,8 @@ func (cp *ControlPlane) disturbance(use candidate.Use) string {
 }
 
 // leaseUsage returns what to examine for outside interference: whether to look for an API server outage, and which namespaces should still exist.
-func (cp *ControlPlane) leaseUsage(failed bool) candidate.Use {
-	use := candidate.Use{Failed: failed, Outage: cp.exposure.mayHaveHitOutage.Load() || failed && cp.traffic}
+func (cp *ControlPlane) leaseUsage(failed bool) contract.Use {
+	use := contract.Use{Failed: failed, Outage: cp.exposure.mayHaveHitOutage.Load() || failed && cp.traffic}
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	for _, name := range cp.spaces {
@@ -87,7 +88,7 @@ func (r *running) isUndisturbed() bool {
 	if r.cp == nil || ended() || r.cp.others.stuckDeletionMessage.Load() != nil {
 		return false
 	}
-	if l, ok := r.cp.lease.(candidate.Living); ok && l.Alive(r.ctx) != nil {
+	if l, ok := r.cp.lease.(contract.Living); ok && l.Alive(r.ctx) != nil {
 		return false
 	}
 	return r.cp.disturbance(r.cp.leaseUsage(true)) == ""

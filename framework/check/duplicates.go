@@ -9,8 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
@@ -108,7 +108,7 @@ func (cp *ControlPlane) duplicateFindings() (findings []Finding) {
 	for _, d := range cp.invariants.seenDuplicates() {
 		findings = append(findings, d.finding())
 	}
-	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.leaseUsage(false).Namespaces}) != "" {
+	if len(findings) > 0 && cp.disturbance(contract.Use{Namespaces: cp.leaseUsage(false).Namespaces}) != "" {
 		return nil // another client may have deleted the first Service, which would free its address
 	}
 	return firstFindingPerRequirement(findings)

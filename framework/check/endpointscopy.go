@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // CopySlicesToEndpoints writes the Endpoints object that matches the EndpointSlices of a Service without a selector. The DNS specification defines
@@ -38,8 +38,8 @@ func (n *Network) CopySlicesToEndpoints(ctx context.Context, svc *corev1.Service
 		}
 	}
 	endpoints := n.Client().CoreV1().Endpoints(svc.Namespace)
-	if _, err = candidate.Create(ctx, endpoints, object); apierrors.IsAlreadyExists(err) {
-		_, err = candidate.Update(ctx, endpoints, object)
+	if _, err = insist.Create(ctx, endpoints, object); apierrors.IsAlreadyExists(err) {
+		_, err = insist.Update(ctx, endpoints, object)
 	}
 	if !apierrors.IsNotFound(err) { // an API server need not have the deprecated resource
 		Must(err)

@@ -23,6 +23,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -506,7 +507,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		declareCheck(fmt.Sprintf("of a network that a firewall drops, with witnesses %v", witnesses), func(ctx context.Context, net *Network) {
 			net.description.Witnesses = witnesses
 			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-				if candidate.IsExternal(p.To.Addr()) {
+				if contract.IsExternal(p.To.Addr()) {
 					return outcomeWith(candidate.Dropped)
 				}
 				return fakeCandidate.respondWithoutProxy(p)
@@ -518,9 +519,9 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		net.description.Witnesses = true
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			switch {
-			case p.To.Addr() == candidate.Witness(false):
+			case p.To.Addr() == contract.Witness(false):
 				return outcomeWith(candidate.Refused)
-			case candidate.IsExternal(p.To.Addr()):
+			case contract.IsExternal(p.To.Addr()):
 				return outcomeWith(candidate.Dropped)
 			}
 			return fakeCandidate.respondWithoutProxy(p)

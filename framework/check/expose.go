@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // Expose creates the Service and returns it as stored. If the server rejects it, the check is inconclusive.
@@ -128,10 +128,10 @@ func (n *Network) sendRemoval(ctx context.Context, method, name, contentType str
 }
 
 // doWithRetries is like Do, for a setup request. It retries after a server error or timeout, and reports whether it retried, in
-// which case an earlier try may have taken effect; see candidate.Insist.
+// which case an earlier try may have taken effect; see insist.Do.
 func (n *Network) doWithRetries(ctx context.Context, method, path, contentType string, body []byte) (a Response, again bool) {
 	ginkgo.GinkgoHelper()
-	Must(candidate.Insist(ctx, func(repeated bool) (err error) {
+	Must(insist.Do(ctx, func(repeated bool) (err error) {
 		again = repeated
 		a, err = n.Ask(ctx, method, path, contentType, body)
 		return err

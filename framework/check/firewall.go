@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // verifyNoFirewall ends the check as inconclusive if a case lost packets on a path that drops them even without a Service: to a
@@ -82,7 +83,7 @@ func (n *Network) controlProbesPerPath(ctx context.Context, c *Case) (paths [][]
 	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: udpRetransmissions}
 	if node := n.sharedNodeWithAddress(c.To.Addr()); node != "" && n.isNodePort(c) && !c.From.Balanced {
 		_, last := n.NodePorts()
-		controls := candidate.NodePortControls(c.From, c.To.Addr(), last, direct.Timeout)
+		controls := contract.NodePortControls(c.From, c.To.Addr(), last, direct.Timeout)
 		for i := range controls {
 			controls[i].Protocol, controls[i].Repeats = direct.Protocol, direct.Repeats
 		}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // foreignMetadata tracks the labels, annotations and finalizers that other writers add to a check's Services, so that they can
@@ -45,7 +46,7 @@ type foreignMetadata struct {
 
 func newForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace string) bool) *foreignMetadata {
 	f := &foreignMetadata{
-		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, isAddedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{candidate.BalancerCleanup: true},
+		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, isAddedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{testobjects.BalancerCleanup: true},
 		healthCheckPorts: map[types.NamespacedName]healthCheckPortState{}, versions: map[types.UID][]seenVersion{}, releaseTimes: map[string]time.Time{},
 	}
 	if a != nil {
@@ -84,7 +85,7 @@ func (f *foreignMetadata) noteSentBody(body []byte) {
 }
 
 func (f *foreignMetadata) isKeySetByCheck(key string) bool {
-	documented := []string{candidate.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
+	documented := []string{testobjects.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
 	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return containsWord(body, key) })
 }
 
@@ -92,7 +93,7 @@ func (f *foreignMetadata) isKeySetByCheck(key string) bool {
 func (f *foreignMetadata) ownsFinalizer(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return candidate.OwnFinalizer(name) || f.isKeySetByCheck(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
+	return testobjects.OwnFinalizer(name) || f.isKeySetByCheck(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
 }
 
 func (f *foreignMetadata) hasForeignKeys() bool {
@@ -156,7 +157,7 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 		f.noteHealthCheckPort(m, &svcSpec)
 	}
 	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, func(key string) bool {
-		if candidate.NeedsProvider(&svcSpec) && !f.foreignKeys[key] && !f.isKeySetByCheck(key) {
+		if testobjects.NeedsProvider(&svcSpec) && !f.foreignKeys[key] && !f.isKeySetByCheck(key) {
 			f.providerFinalizers[key] = true
 		}
 		return !f.providerFinalizers[key] && isForeign(key)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func storedServiceJSON(version, metadata, spec string) []byte {
@@ -28,9 +29,9 @@ func TestOnlyForeignMetadataIsHidden(t *testing.T) {
 		"a finalizer of garbage collection":    {metadata: `,"finalizers":["orphan"]`},
 		"a new version without a change":       {},
 		"a change of spec beside the metadata": {metadata: otherWriterMetadataJSON, spec: `"type":"NodePort"`},
-		"the finalizer of load balancers":      {metadata: `,"finalizers":["` + candidate.BalancerCleanup + `"]`},
+		"the finalizer of load balancers":      {metadata: `,"finalizers":["` + testobjects.BalancerCleanup + `"]`},
 	} {
-		f := newForeignMetadata(&candidate.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", candidate.BalancerCleanup}}, ownsEveryNamespace)
+		f := newForeignMetadata(&candidate.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", testobjects.BalancerCleanup}}, ownsEveryNamespace)
 		f.noteSentBody([]byte(c.sent))
 		first, _ := f.hideInResponse(storedServiceJSON("9", "", ""), true)
 		next := storedServiceJSON("10", c.metadata, c.spec)

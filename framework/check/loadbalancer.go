@@ -12,8 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // LoadBalancerSettings returns a copy of the class and annotations with which a Service gets a load balancer from the
@@ -96,5 +97,5 @@ func (n *Network) ExcludeNode(ctx context.Context, node string, excluded bool) e
 	if excluded {
 		run = cmp.Or(setup.RunID, "run")
 	}
-	return candidate.Patch(ctx, n.Client().CoreV1().Nodes(), node, types.MergePatchType, candidate.NodeExclusion(run))
+	return insist.Patch(ctx, n.Client().CoreV1().Nodes(), node, types.MergePatchType, testobjects.NodeExclusion(run))
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // Network gives a check the data plane under test: its nodes, pods and clients, and their control plane. If one of its setup methods
@@ -389,7 +390,7 @@ func newEndpointSlice(name string, svc *corev1.Service, family corev1.IPFamily, 
 // CreateSlice creates an EndpointSlice and returns it as stored.
 func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
-	created, err := candidate.Create(ctx, n.sliceClient(s), s)
+	created, err := insist.Create(ctx, n.sliceClient(s), s)
 	Must(err)
 	return created
 }
@@ -398,7 +399,7 @@ func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
 	n.noteChangeBegins()
-	updated, err := candidate.Update(ctx, n.sliceClient(s), s)
+	updated, err := insist.Update(ctx, n.sliceClient(s), s)
 	Must(err)
 	return updated
 }
@@ -407,7 +408,7 @@ func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 func (n *Network) DeleteSlice(ctx context.Context, s *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
 	n.noteChangeBegins()
-	Must(candidate.Delete(ctx, n.sliceClient(s), s.Name, metav1.DeleteOptions{}))
+	Must(insist.Delete(ctx, n.sliceClient(s), s.Name, metav1.DeleteOptions{}))
 }
 
 func (n *Network) sliceClient(s *discoveryv1.EndpointSlice) apiclient.Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -159,7 +160,7 @@ func (s *Setup) missingCapabilityOutcome(what *candidate.Description, d *Declara
 	n := missing[0]
 	missing = slices.DeleteFunc(missing, func(n spec.Capability) bool { return what.SetupErrors[n] != "" })
 	if len(missing) == 0 {
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: candidate.SetupFailed + what.SetupErrors[n]}, n
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: contract.SetupFailed + what.SetupErrors[n]}, n
 	}
 	// If the data plane is missing, report only that, since the kind of proxy is unknown. Otherwise "not applicable" takes precedence over "not tested".
 	if slices.Contains(missing, spec.DataPlane) {

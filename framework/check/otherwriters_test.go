@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // invalidServiceServer is an API server that stores one invalid Service. It rejects every update of it that keeps the cluster IP.
@@ -67,7 +68,7 @@ func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 }
 
 func TestWritesKeepTheFinalizersOfOthers(t *testing.T) {
-	now := &serviceState{version: "7", Metadata: metav1.ObjectMeta{Finalizers: []string{candidate.HoldFinalizer, "service.k8s.aws/resources"}}}
+	now := &serviceState{version: "7", Metadata: metav1.ObjectMeta{Finalizers: []string{testobjects.HoldFinalizer, "service.k8s.aws/resources"}}}
 	for _, c := range []struct {
 		kind       types.PatchType
 		body, want string
@@ -77,7 +78,7 @@ func TestWritesKeepTheFinalizersOfOthers(t *testing.T) {
 		{types.StrategicMergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"$deleteFromPrimitiveList/finalizers":["service-conformance/hold"]}}`},
 		{types.JSONPatchType, `[{"op":"remove","path":"/metadata/finalizers"}]`, `[{"op":"add","path":"/metadata/finalizers","value":["service.k8s.aws/resources"]}]`},
 	} {
-		if got := keepForeignFinalizers(c.kind, []byte(c.body), now, candidate.OwnFinalizer); string(got) != c.want {
+		if got := keepForeignFinalizers(c.kind, []byte(c.body), now, testobjects.OwnFinalizer); string(got) != c.want {
 			t.Errorf("%s: got %s, want %s", c.kind, got, c.want)
 		}
 	}

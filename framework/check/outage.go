@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -45,7 +45,7 @@ func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 		e.code = response.StatusCode
 	}
 	l.lastWrites = slices.DeleteFunc(l.lastWrites, func(w numberedWrite) bool {
-		return !l.sawNoResponse || time.Since(w.recordedAt) > candidate.OutageDelay
+		return !l.sawNoResponse || time.Since(w.recordedAt) > contract.OutageDelay
 	})
 	l.writeCount++
 	l.lastWrites = append(l.lastWrites, numberedWrite{l.writeCount, time.Now(), e})
@@ -59,7 +59,7 @@ func (cp *ControlPlane) noteOutage() {
 	last, lost := l.lastWrites, l.sawNoResponse
 	l.sawNoResponse = true
 	l.mu.Unlock()
-	if len(last) == 0 || cp.disturbance(candidate.Use{Outage: lost, LastWrite: last[len(last)-1].recordedAt}) == "" {
+	if len(last) == 0 || cp.disturbance(contract.Use{Outage: lost, LastWrite: last[len(last)-1].recordedAt}) == "" {
 		return
 	}
 	outage := &verdict.Outage{}

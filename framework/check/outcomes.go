@@ -14,6 +14,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -125,14 +126,14 @@ func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 	return all
 }
 
-// otherBehaviorToBlame returns a requirement that the failed probes clearly violate, if its group (spec.Behavior) is not the group
+// otherBehaviorToBlame returns a requirement that the failed probes clearly violate, if its group (sixbehaviors.Behavior) is not the group
 // under test, or else "". For example, a session affinity check may see a remote endpoint respond despite a Local traffic policy.
 func (r *running) otherBehaviorToBlame() spec.ID {
 	failed := (&Outcome{Observations: r.cases}).Facts(false)
 	id := failed[0].Evident()
-	if spec.BehaviorOf(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return spec.BehaviorOf(f.Evident()) != spec.BehaviorOf(id) }) ||
+	if sixbehaviors.Of(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return sixbehaviors.Of(f.Evident()) != sixbehaviors.Of(id) }) ||
 		slices.ContainsFunc(r.requirementsUnderTest(), func(own spec.ID) bool {
-			return spec.BehaviorOf(own) == "" || spec.BehaviorOf(own) == spec.BehaviorOf(id) || bug.Level(own) != bug.Level(id)
+			return sixbehaviors.Of(own) == "" || sixbehaviors.Of(own) == sixbehaviors.Of(id) || bug.Level(own) != bug.Level(id)
 		}) {
 		return ""
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -309,7 +310,7 @@ func (n *Network) verifyUnroutedClients(ctx context.Context, cases []Case) {
 		}
 		done = append(done, to)
 		_, last := n.NodePorts()
-		outcomes := slices.Concat(n.send(ctx, candidate.NodePortControls(from, to, last, 10*candidate.DefaultProbeTimeout)...)...)
+		outcomes := slices.Concat(n.send(ctx, contract.NodePortControls(from, to, last, 10*candidate.DefaultProbeTimeout)...)...)
 		if !slices.ContainsFunc(outcomes, isRefused) {
 			Abort("positive control: the external client cannot reach unused node ports of %s: %s", to, describeOutcomes(outcomes))
 		}

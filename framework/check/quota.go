@@ -10,6 +10,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // bulkNamespace tracks the namespace that gets the next of a check's hundreds of Services (see InBulk). An empty name means the check's main namespace.
@@ -24,7 +26,7 @@ type bulkNamespace struct {
 // InBulk returns an option for a check that creates hundreds of Services. On a user's cluster, it spreads them over
 // several namespaces, because each namespace may have a quota.
 func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
-	const perNamespace = candidate.ServicesPerNamespace - 20 // leave room for the check's other Services
+	const perNamespace = contract.ServicesPerNamespace - 20 // leave room for the check's other Services
 	return func(svc *corev1.Service) {
 		b := &cp.bulk
 		b.mu.Lock()
@@ -54,7 +56,7 @@ func quotaRejection(response []byte) error {
 	case forbiddenWith("quota: " + QuotaName + ","):
 	case forbiddenWith("exceeded quota: "):
 		return candidate.UnavailableHere("a larger ResourceQuota", "%v", &err)
-	case forbiddenWith("status unknown for quota: "), candidate.QuotaConflict(&err):
+	case forbiddenWith("status unknown for quota: "), insist.QuotaConflict(&err):
 		return &err
 	}
 	return nil

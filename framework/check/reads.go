@@ -11,7 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // reads is a transport that retries GET requests after a server timeout. A busy server returns 504 or resets the stream after a minute.
@@ -28,7 +28,7 @@ func (r reads) RoundTrip(q *http.Request) (*http.Response, error) {
 	pauses := readBackoff
 	for {
 		response, err := r.RoundTripper.RoundTrip(q)
-		gaveUp := candidate.GaveUp(err) || err == nil && NoResponse(response.StatusCode, "")
+		gaveUp := insist.GaveUp(err) || err == nil && NoResponse(response.StatusCode, "")
 		if !gaveUp || q.Method != http.MethodGet || answersOfBackend(q.URL.Path) || pauses.Steps <= 1 {
 			return response, err
 		}
@@ -51,7 +51,7 @@ func NoResponse(code int, message string) bool {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	}
-	return candidate.TimeoutInside(code, message)
+	return insist.TimeoutInside(code, message)
 }
 
 // Responded returns err, the error from a typed client, unchanged. It aborts the check if err means that the API server did not respond.

@@ -247,7 +247,7 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 }
 
 // withoutResponse is the error of a request that a server, or what is in front of it, has no response to.
-// candidate.GaveUp tells by the code whether another time may be better.
+// insist.GaveUp tells by the code whether another time may be better.
 type withoutResponse struct{ Response }
 
 // Error describes the request and the code.

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // ByUnrestricted is the advice on how to test the cases that a candidate.Restriction rules out.
@@ -55,12 +56,12 @@ func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace stri
 	const reaction = 3 * time.Second // how long to watch; verifyIngressStatus catches a slower controller during the checks
 	services, svc := cp.client.CoreV1().Services(namespace), Service("status", OfType(corev1.ServiceTypeLoadBalancer))
 	svc.Spec.Selector, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = nil, new(NoLoadBalancerClass), new(false)
-	svc, err := candidate.Create(ctx, services, svc)
+	svc, err := insist.Create(ctx, services, svc)
 	if err == nil {
 		svc, err = services.Patch(ctx, svc.Name, types.MergePatchType, []byte(`{"status":{"loadBalancer":{"ingress":[{"hostname":"probe.invalid"}]}}}`), metav1.PatchOptions{}, "status")
 	}
 	if err == nil {
-		_, err = candidate.Create(ctx, cp.client.DiscoveryV1().EndpointSlices(namespace), newEndpointSlice(svc.Name, svc, cp.PrimaryFamily()))
+		_, err = insist.Create(ctx, cp.client.DiscoveryV1().EndpointSlices(namespace), newEndpointSlice(svc.Name, svc, cp.PrimaryFamily()))
 	}
 	if err != nil {
 		return // ignore the error here: the checks will run into it and report it

@@ -19,7 +19,7 @@ import (
 // headroomFactor*n are free. With this value, a check that needs 64 addresses fits in a /24.
 const headroomFactor = 3
 
-// Backends declares that the check runs up to n pods per node on a two-node cluster. Use it only if n exceeds candidate.UsualBackends.
+// Backends declares that the check runs up to n pods per node on a two-node cluster. Use it only if n exceeds contract.UsualBackends.
 func Backends(n int) Option { return func(d *Declaration) { d.backends = n } }
 
 // PreferExclusive gives the check a dedicated control plane if the environment can provide one. Otherwise, as on a cluster with real

@@ -20,6 +20,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -190,7 +191,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		ginkgo.DeferCleanup(cp.noteOutage)
 		ginkgo.DeferCleanup(cp.clean, ginkgo.NodeTimeout(cleanTimeout))
 		ginkgo.DeferCleanup(cp.noteDisturbance)
-		if lender, ok := lease.(candidate.NamespaceLender); ok && lender.LentNamespace() != "" {
+		if lender, ok := lease.(contract.NamespaceLender); ok && lender.LentNamespace() != "" {
 			cp.live(lender.LentNamespace())
 		} else {
 			_, err = cp.namespace(ctx)
@@ -247,7 +248,7 @@ func endingWithRun(node context.Context) (ctx context.Context, end func()) {
 // aliveStill makes the check unknown, whatever it found, if a program that it rests on ended meanwhile. A proxy that is
 // not there breaks no sentence about Services.
 func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
-	l, ok := lease.(candidate.Living)
+	l, ok := lease.(contract.Living)
 	if !ok {
 		return
 	}
@@ -334,7 +335,7 @@ func Must(err error) {
 	if Transient(err) {
 		note(func(*ledger) { current.transient = true })
 	}
-	if candidate.IsSetupError(err) {
+	if contract.IsSetupError(err) {
 		note(func(*ledger) { current.reason = verdict.SetupFailed })
 	}
 	noteError(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // byDisposable is the advice on how to run a check that could affect other workloads.
@@ -93,7 +94,7 @@ func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Servi
 }
 
 // RunLabels returns the labels by which `conformance cleanup` finds the cluster-scoped objects of this run.
-func RunLabels() map[string]string { return map[string]string{candidate.RunLabel: setup.RunID} }
+func RunLabels() map[string]string { return map[string]string{testobjects.RunLabel: setup.RunID} }
 
 func (cp *ControlPlane) owns(namespace string) bool {
 	cp.mu.Lock()

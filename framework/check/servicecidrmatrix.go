@@ -30,7 +30,7 @@ var matrix = sync.OnceValue(func() []matrixEntry {
 		ServiceCIDRs []matrixEntry `json:"serviceCIDRs"`
 		Clusters     []any         `json:"clusters"` // of tier kind
 	}
-	if err := yaml.UnmarshalStrict(fixtures.ServiceCIDRs, &f); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.Read("servicecidrs.yaml"), &f); err != nil {
 		panic(fmt.Sprintf("embedded servicecidrs.yaml: %v", err))
 	}
 	for _, e := range f.ServiceCIDRs {

@@ -10,7 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // removeStrays deletes leftover IPAddress objects before a check that has the Service CIDR to itself. kube-apiserver's repair loop
@@ -29,7 +29,7 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 	var errs []error
 	for i := range list.Items {
 		object := &list.Items[i]
-		if object.Labels[candidate.RunLabel] != "" {
+		if object.Labels[testobjects.RunLabel] != "" {
 			if err := addresses.Delete(ctx, object.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 				errs = append(errs, fmt.Errorf("delete IPAddress %s, reserved by a check that was killed: %w", object.Name, err))
 			}

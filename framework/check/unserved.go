@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -129,7 +130,7 @@ func (p *featureProbe) hasEffect(ctx context.Context, feature string, address ne
 
 func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress netip.Addr) (*corev1.Service, error) {
 	services, family := p.cp.client.CoreV1().Services(p.namespace), p.cp.PrimaryFamily()
-	svc, err := candidate.Create(ctx, services, svc)
+	svc, err := insist.Create(ctx, services, svc)
 	if err == nil && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
 		status := fmt.Appendf(nil, `{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, ingress)
 		_, err = services.Patch(ctx, svc.Name, types.MergePatchType, status, metav1.PatchOptions{}, "status")
@@ -137,7 +138,7 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	if err != nil {
 		return nil, err
 	}
-	_, err = candidate.Create(ctx, p.cp.client.DiscoveryV1().EndpointSlices(p.namespace), newEndpointSlice(svc.Name, svc, family, p.backend))
+	_, err = insist.Create(ctx, p.cp.client.DiscoveryV1().EndpointSlices(p.namespace), newEndpointSlice(svc.Name, svc, family, p.backend))
 	return svc, err
 }
 

@@ -10,7 +10,7 @@ import (
 	gomodule "golang.org/x/mod/module"
 	"golang.org/x/mod/semver"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 )
 
 const modulePath = "github.com/service-conformance/conformance"
@@ -43,7 +43,7 @@ func versionOfBuild(info *debug.BuildInfo, archived string) string {
 			}
 		}
 	}
-	return "v0.0.0+catalogue." + strings.TrimPrefix(spec.Digest(), "sha256:")[:12]
+	return "v0.0.0+catalogue." + strings.TrimPrefix(publications.Digest(), "sha256:")[:12]
 }
 
 func versionOfArchive(archived string) string {

@@ -4,7 +4,7 @@ import (
 	"runtime/debug"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 )
 
 func TestEveryBuildHasAVersion(t *testing.T) {
@@ -15,7 +15,7 @@ func TestEveryBuildHasAVersion(t *testing.T) {
 	imported := func(replace *debug.Module) *debug.BuildInfo {
 		return &debug.BuildInfo{Main: debug.Module{Path: "example.com/proxy", Version: "v1.9.9"}, Deps: []*debug.Module{{Path: modulePath, Version: "v1.2.3", Replace: replace}}}
 	}
-	unknown := "v0.0.0+catalogue." + spec.Digest()[7:19]
+	unknown := "v0.0.0+catalogue." + publications.Digest()[7:19]
 	for name, c := range map[string]struct {
 		info           *debug.BuildInfo
 		archived, want string

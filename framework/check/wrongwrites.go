@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // A proxy or controller acts on what the API server has stored. Once that differs from what a traffic check wrote, the check's expectations
@@ -82,7 +83,7 @@ func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created b
 
 // noteIgnoredFinalizer is called when a DELETE has removed a Service at once. A provider may have removed its own finalizer before.
 func (x *serviceRequest) noteIgnoredFinalizer() {
-	if svc := x.serviceBeforeRequest.stored; svc != nil && slices.ContainsFunc(svc.Finalizers, func(name string) bool { return name != candidate.BalancerCleanup }) {
+	if svc := x.serviceBeforeRequest.stored; svc != nil && slices.ContainsFunc(svc.Finalizers, func(name string) bool { return name != testobjects.BalancerCleanup }) {
 		noteWrongWrite(svc.Name, "Service %s is gone, although it had the finalizers %v", svc.Name, svc.Finalizers)
 	}
 }

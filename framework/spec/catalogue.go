@@ -28,9 +28,9 @@ type Catalogue struct {
 // Default returns the embedded catalogue. It panics if the embedded files are broken, which
 // `make verify` rules out for a released binary. Safe for concurrent use; callers must not modify it.
 var Default = sync.OnceValue(func() *Catalogue {
-	c, err := Load(fixtures.Spec, "spec")
+	c, err := Load(fixtures.Files, "spec")
 	if err == nil {
-		err = c.takeListed(fixtures.Expectations, "expectations")
+		err = c.takeListed(fixtures.Files, "expectations")
 	}
 	if err != nil {
 		panic(fmt.Sprintf("embedded specification: %v", err))

@@ -127,7 +127,7 @@ func TestLoadRefuses(t *testing.T) {
 }
 
 func TestEmbeddedCatalogue(t *testing.T) {
-	c, err := Load(fixtures.Spec, "spec")
+	c, err := Load(fixtures.Files, "spec")
 	if err != nil {
 		t.Fatal(err)
 	}

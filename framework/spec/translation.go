@@ -17,13 +17,13 @@ import (
 // Languages are the languages of the statements (BCP 47). The English text is normative.
 var Languages = []string{"en", "ja", "zh"}
 
-// Translations maps a language and a requirement ID to the requirement's translated statement.
-type Translations map[string]map[ID]string
+// translations maps a language and a requirement ID to the requirement's translated statement.
+type translations map[string]map[ID]string
 
 // translationEntry is an entry of a file such as allocation.ja.yaml.
 type translationEntry struct {
 	ID ID `json:"id"`
-	// Of is the Fingerprint of the English sentence that was translated.
+	// Of is the fingerprint of the English sentence that was translated.
 	Of        string `json:"of"`
 	Statement string `json:"statement"`
 }
@@ -31,15 +31,15 @@ type translationEntry struct {
 // isTranslation reports whether a catalogue file holds translations, as allocation.ja.yaml does.
 func isTranslation(name string) bool { return strings.Count(path.Base(name), ".") > 1 }
 
-// Fingerprint hashes an English statement, so that outdated translations can be detected.
-func Fingerprint(sentence string) string {
+// fingerprint hashes an English statement, so that outdated translations can be detected.
+func fingerprint(sentence string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(sentence)))[:12]
 }
 
-// LoadTranslations reads the translations beside the catalogue files, and returns the valid ones. The error joins all problems, such as an
+// loadTranslations reads the translations beside the catalogue files, and returns the valid ones. The error joins all problems, such as an
 // outdated translation or an unknown requirement. A missing translation is not an error; see Untranslated.
-func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error) {
-	all := Translations{}
+func loadTranslations(fsys fs.FS, dir string, c *Catalogue) (translations, error) {
+	all := translations{}
 	names, err := fs.Glob(fsys, path.Join(dir, "*.yaml"))
 	if err != nil {
 		return all, err
@@ -76,8 +76,8 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 				bad("%s: unknown requirement %s", name, t.ID)
 			case statements[t.ID] != "":
 				bad("%s: %s is listed twice", name, t.ID)
-			case t.Of != Fingerprint(r.Statement):
-				bad("%s: the translation of %s is out of date; update it and set of: %s", name, t.ID, Fingerprint(r.Statement))
+			case t.Of != fingerprint(r.Statement):
+				bad("%s: the translation of %s is out of date; update it and set of: %s", name, t.ID, fingerprint(r.Statement))
 			case strings.TrimSpace(t.Statement) == "":
 				bad("%s: %s has no statement", name, t.ID)
 			default:
@@ -102,8 +102,8 @@ func Untranslated() map[string][]ID {
 }
 
 // embeddedTranslations returns the built-in translations. It ignores invalid entries, which fall back to English; a test reports them.
-var embeddedTranslations = sync.OnceValue(func() Translations {
-	all, _ := LoadTranslations(fixtures.Spec, "spec", Default())
+var embeddedTranslations = sync.OnceValue(func() translations {
+	all, _ := loadTranslations(fixtures.Files, "spec", Default())
 	return all
 })
 

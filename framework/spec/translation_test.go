@@ -9,7 +9,7 @@ import (
 )
 
 func TestTranslationsAreOfTheStatementsOfToday(t *testing.T) {
-	all, err := LoadTranslations(fixtures.Spec, "spec", Default())
+	all, err := loadTranslations(fixtures.Files, "spec", Default())
 	if err != nil {
 		t.Error(err)
 	}
@@ -30,16 +30,16 @@ func TestTranslationsThatAreStaleOrOfNothingAreFound(t *testing.T) {
 	entry := func(id, of, statement string) string {
 		return "- {id: " + id + ", of: \"" + of + "\", statement: \"" + statement + "\"}\n"
 	}
-	a, b := entry("a", Fingerprint("One."), "一"), entry("b", Fingerprint("Two."), "二")
+	a, b := entry("a", fingerprint("One."), "一"), entry("b", fingerprint("Two."), "二")
 	for name, x := range map[string]struct {
 		files map[string]string
 		says  string
 	}{
 		"complete":   {map[string]string{"x.ja.yaml": a + b, "x.zh.yaml": a, "y.zh.yaml": b}, ""},
 		"missing":    {map[string]string{"x.ja.yaml": a + b, "x.zh.yaml": a}, ""},
-		"stale":      {map[string]string{"x.ja.yaml": a + entry("b", Fingerprint("2."), "二"), "x.zh.yaml": a + b}, "x.ja.yaml: the translation of b is out of date"},
+		"stale":      {map[string]string{"x.ja.yaml": a + entry("b", fingerprint("2."), "二"), "x.zh.yaml": a + b}, "x.ja.yaml: the translation of b is out of date"},
 		"of nothing": {map[string]string{"x.ja.yaml": a + b + entry("c", "1", "三"), "x.zh.yaml": a + b}, "unknown requirement c"},
-		"empty":      {map[string]string{"x.ja.yaml": a + entry("b", Fingerprint("Two."), " "), "x.zh.yaml": a + b}, "b has no statement"},
+		"empty":      {map[string]string{"x.ja.yaml": a + entry("b", fingerprint("Two."), " "), "x.zh.yaml": a + b}, "b has no statement"},
 		"twice":      {map[string]string{"x.ja.yaml": a + b + b, "x.zh.yaml": a + b}, "b is listed twice"},
 		"a language": {map[string]string{"x.ja.yaml": a + b, "x.zh.yaml": a + b, "x.xx.yaml": a}, `unknown language "xx"`},
 		"no YAML":    {map[string]string{"x.ja.yaml": a + b + "{", "x.zh.yaml": a + b}, "x.ja.yaml"},
@@ -48,7 +48,7 @@ func TestTranslationsThatAreStaleOrOfNothingAreFound(t *testing.T) {
 		for path, text := range x.files {
 			files["spec/"+path] = &fstest.MapFile{Data: []byte("statements:\n" + text)}
 		}
-		_, err := LoadTranslations(files, "spec", c)
+		_, err := loadTranslations(files, "spec", c)
 		if x.says == "" && err != nil || x.says != "" && (err == nil || !strings.Contains(err.Error(), x.says)) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential"
@@ -74,7 +75,7 @@ func generatedFiles() (map[string]string, error) {
 	readme, readmeErr := pageWithFigures("README.md")
 	cases, casesErr := differential.Recorded()
 	mapping, mappingErr := parity.Load()
-	indexName, index, indexErr := catalogues.Generate(fixtures.Catalogues, check.Plan(check.All()).Index())
+	indexName, index, indexErr := catalogues.Generate(fixtures.Files, check.Plan(check.All()).Index())
 	if err := errors.Join(readmeErr, casesErr, mappingErr, indexErr); err != nil {
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func generatedFiles() (map[string]string, error) {
 		"README.md":                        readme,
 		"docs/reference/specification.md":  runner.Specification(),
 		"docs/differential.md":             differential.Markdown(cases),
-		"docs/contributing/public-bugs.md": publicbugs.Markdown(spec.AllRealBugs()),
+		"docs/contributing/public-bugs.md": publicbugs.Markdown(realbugs.All()),
 		"docs/contributing/e2e-parity.md":  mapping.Markdown(),
 		"fixtures/" + indexName:            string(index),
 	}, nil
@@ -138,7 +139,7 @@ func findInconsistencies(stable checkid.List) (problems []error) {
 	if err := stable.Compare(allCheckNames()); err != nil {
 		problems = append(problems, err)
 	}
-	if err := publicbugs.Validate(spec.AllRealBugs()); err != nil {
+	if err := publicbugs.Validate(realbugs.All()); err != nil {
 		problems = append(problems, err)
 	}
 	mapping, err := parity.Load()

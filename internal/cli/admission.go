@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // admissionFindings reports what admission control does to Services, and which claimed features cannot be tested as a result.
@@ -28,7 +29,7 @@ func admissionFindings(ctx context.Context, c candidate.Candidate, p *pipeline.P
 		if slices.Contains(p.Features, feature) || slices.Contains(spec.ExpandProfiles(p.Profiles), spec.Profile(feature)) {
 			findings = append(findings, preflight.Finding{
 				Name: preflight.Claim, Severity: preflight.Warning, Detail: feature + " cannot be certified, because admission control rejects it: " + found.Refused[feature],
-				Fix: "exempt the namespaces with the label " + candidate.RunLabel + ", or do not claim it",
+				Fix: "exempt the namespaces with the label " + testobjects.RunLabel + ", or do not claim it",
 			})
 		}
 	}

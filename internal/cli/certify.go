@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
@@ -117,7 +117,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 		return harnessError("anonymize the bundle: %w", err)
 	}
 	archive, err := bundle.Seal(dir, bundle.Manifest{
-		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: spec.Digest(), Reproduce: commandLine(arguments),
+		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: publications.Digest(), Reproduce: commandLine(arguments),
 	}, key)
 	if err != nil {
 		return harnessError("%w", err)

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -327,7 +328,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		files[file] = bytes.Replace(files[file], []byte(old), []byte(new), 1)
 		add(name, withRecomputedDigests(t, files))
 	}
-	replaced("manifest of another catalogue", bundle.ManifestFile, spec.Digest(), "sha256:00")
+	replaced("manifest of another catalogue", bundle.ManifestFile, publications.Digest(), "sha256:00")
 	replaced("manifest of another suite", bundle.ManifestFile, "suite: ", "suite: v9.")
 	replaced("manifest of a newer schema", bundle.ManifestFile, "schemaVersion: 1", "schemaVersion: 2")
 	replaced("manifest with more", bundle.ManifestFile, "schemaVersion: 1", "schemaVersion: 1\nsurprise: 1")

@@ -11,13 +11,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func TestCleanupRemovesWhatARunLeft(t *testing.T) {
 	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"})
-	left := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-left", Labels: map[string]string{candidate.RunLabel: "run"}}}
+	left := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-left", Labels: map[string]string{testobjects.RunLabel: "run"}}}
 	if _, err := s.admin.CoreV1().Namespaces().Create(t.Context(), left, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

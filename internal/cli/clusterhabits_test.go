@@ -14,10 +14,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func rejectPodSecurityLabel(o metav1.Object) string {
-	return rejectUnless(o.GetLabels()[candidate.PodSecurityLabel] == "", "Unauthorized")
+	return rejectUnless(o.GetLabels()[testobjects.PodSecurityLabel] == "", "Unauthorized")
 }
 
 func rejectPodWithoutProbes(p *corev1.Pod) string {
@@ -62,7 +63,7 @@ func TestWhatARunCannotAdaptToIsNamedBeforehand(t *testing.T) {
 		traffic        bool
 	}{
 		"the user's own Pod Security label": {
-			clusterOptions: fakeClusterOptions{intercept: admissionHandler(rejectPodSecurityLabel)}, flags: []string{"--namespace-label=" + candidate.PodSecurityLabel + "=privileged"},
+			clusterOptions: fakeClusterOptions{intercept: admissionHandler(rejectPodSecurityLabel)}, flags: []string{"--namespace-label=" + testobjects.PodSecurityLabel + "=privileged"},
 			want: "problem admission: the cluster refuses a Namespace",
 		},
 		"no host network without the label": {

@@ -31,6 +31,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func respondJSON(w http.ResponseWriter, code int, object any) bool {
@@ -80,7 +81,7 @@ func runPreflight(t *testing.T, s *fakeCluster, flags ...string) (*cluster.Clust
 	}
 	t.Cleanup(func() {
 		pipeline.Close(c)
-		if left, err := s.admin.CoreV1().Namespaces().List(context.Background(), metav1.ListOptions{LabelSelector: candidate.RunLabel}); err != nil || len(left.Items) > 0 {
+		if left, err := s.admin.CoreV1().Namespaces().List(context.Background(), metav1.ListOptions{LabelSelector: testobjects.RunLabel}); err != nil || len(left.Items) > 0 {
 			t.Errorf("namespaces are left: %v, %v", left, err)
 		}
 	})
@@ -139,8 +140,8 @@ func TestDoctorNamesTheFlagThatFixesARefusal(t *testing.T) {
 		}, "problem admission", "--namespace-annotation=owner=a, b"},
 		"a required Pod Security level": {func(o metav1.Object) string {
 			_, namespace := o.(*corev1.Namespace)
-			return rejectUnless(!namespace || o.GetLabels()[candidate.PodSecurityLabel] == "baseline", candidate.PodSecurityLabel+" must be baseline")
-		}, "problem admission", "--namespace-label=" + candidate.PodSecurityLabel + "=baseline"},
+			return rejectUnless(!namespace || o.GetLabels()[testobjects.PodSecurityLabel] == "baseline", testobjects.PodSecurityLabel+" must be baseline")
+		}, "problem admission", "--namespace-label=" + testobjects.PodSecurityLabel + "=baseline"},
 		"LimitRange": {podPolicy(func(p *corev1.Pod) string {
 			return rejectUnless(p.Spec.Containers[0].Resources.Limits.Memory().Value() <= 128<<20, "maximum memory usage per Container is 128Mi")
 		}), "warning test pods", "--pod-resources=limits.memory=128Mi"},

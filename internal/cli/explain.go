@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -24,7 +26,7 @@ func newExplain() *cobra.Command {
 		Use:   "explain ID|BEHAVIOR|FAULT",
 		Short: "show a requirement with its sources and checks, a behavior with its requirements, or a fault with what it breaks",
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 && spec.BehaviorNamed(strings.Join(args, " ")) == nil {
+			if len(args) != 1 && sixbehaviors.Named(strings.Join(args, " ")) == nil {
 				return usage("specify exactly one requirement, such as alloc-upper-band-first; see `conformance list`")
 			}
 			return nil
@@ -41,7 +43,7 @@ func newExplain() *cobra.Command {
 			} else if !slices.Contains(spec.Languages, language) {
 				return usage("--lang %s: must be one of %s", language, strings.Join(spec.Languages, ", "))
 			}
-			if b := spec.BehaviorNamed(strings.Join(args, " ")); b != nil {
+			if b := sixbehaviors.Named(strings.Join(args, " ")); b != nil {
 				explainBehavior(cmd.OutOrStdout(), b, language)
 				return nil
 			}
@@ -63,7 +65,7 @@ func newExplain() *cobra.Command {
 	return cmd
 }
 
-func explainBehavior(out io.Writer, b *spec.Behavior, language string) {
+func explainBehavior(out io.Writer, b *sixbehaviors.Behavior, language string) {
 	fmt.Fprintf(out, "%s (%s)\n  %s\n\n", b.Name, words.In(language, "behavior"), words.In(language, "about-"+b.Name))
 	for _, r := range spec.Default().Requirements {
 		if b.Includes(r.ID) {
@@ -180,9 +182,9 @@ func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 			field("explain-fault", f.Name+": "+f.Description)
 		}
 	}
-	for _, b := range spec.RealBugs(r.ID) {
+	for _, b := range realbugs.RealBugs(r.ID) {
 		class := words.In(language, "bug-"+string(b.Class))
-		if b.Class == spec.BugSameTrigger {
+		if b.Class == realbugs.BugSameTrigger {
 			class += ": " + b.Fault
 		}
 		lines := []string{b.About, b.URL(), class + " (" + words.In(language, "model-labelled") + ")"}

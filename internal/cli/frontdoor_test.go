@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func runInProcess(t *testing.T, args ...string) string {
@@ -115,7 +116,7 @@ func TestKeepLeavesOnlyTheObjectsOfAFailedCheck(t *testing.T) {
 	}
 	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: faults}), t.TempDir()
 	left := func() (names []string) {
-		list, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+		list, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +147,7 @@ func TestPodsStayOnlyInAKeptNamespace(t *testing.T) {
 		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"})
 		o := s.clusterOptions()
 		o.KeepPods = keep
-		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-check", Annotations: map[string]string{candidate.CheckAnnotation: "a check"}}}
+		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-check", Annotations: map[string]string{testobjects.CheckAnnotation: "a check"}}}
 		_, err := s.admin.CoreV1().Namespaces().Create(t.Context(), ns, metav1.CreateOptions{})
 		c, opened := cluster.Open(t.Context(), o)
 		if err := errors.Join(err, opened); err != nil {

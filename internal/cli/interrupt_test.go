@@ -18,10 +18,10 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // The test signals a run and all its workers at once, as a terminal or timeout(1) does. The run must remove its
@@ -99,7 +99,7 @@ func startInterruptibleRun(t *testing.T, nohup bool, args ...string) *interrupti
 	r.cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1", "HOME="+dir)
 	r.cmd.Stdout, r.cmd.Stderr = &r.out, &r.out
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if r.namespaceEvents, err = r.namespaces.Watch(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel}); err != nil {
+	if r.namespaceEvents, err = r.namespaces.Watch(t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.namespaceEvents.Stop)
@@ -116,7 +116,7 @@ func (r *interruptibleRun) signalGroupAndWait(sig syscall.Signal) (code int, out
 		r.t.Fatal(err)
 	}
 	_ = r.cmd.Wait()
-	left, err := r.namespaces.List(r.t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	left, err := r.namespaces.List(r.t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -12,8 +12,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Ctrl-C on `conformance run | tee log` also ends tee. The fake cluster deletes objects so slowly that the workers are stopped in mid-cleanup.
@@ -52,7 +52,7 @@ func TestCtrlCOnAPipelineReportsAndCleansUp(t *testing.T) {
 	if r, err := report.Open(dir); err != nil || !r.Interrupted || r.ExitCode() != cmd.ProcessState.ExitCode() || strings.Count(stderr.String(), "\n") != 1 {
 		t.Errorf("%s, error of the report: %v, standard error:\n%s", cmd.ProcessState, err, &stderr)
 	}
-	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 )
 
 func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
@@ -90,7 +91,7 @@ func countRunnableChecks(p *pipeline.Plan, units []schedule.Unit) (n int) {
 
 // predictedDescription describes a cluster that does not exist yet. It lacks VirtualClock, PodObjects, SCTP, and the capabilities that its options rule out.
 func predictedDescription(c *kindcluster.Options) candidate.Description {
-	mode, proxy := candidate.ProxyModeCapability(cmp.Or(c.ProxyMode, candidate.DefaultProxyMode)), c.ProxyMode != kindcluster.NoProxy
+	mode, proxy := kubeproxy.ModeCapability(cmp.Or(c.ProxyMode, candidate.DefaultProxyMode)), c.ProxyMode != kindcluster.NoProxy
 	lacks := map[spec.Capability]bool{
 		spec.VirtualClock: true, spec.PodObjects: true, spec.SCTP: true,
 		spec.IPTablesMode: true, spec.NFTablesMode: true, spec.IPVS: true,

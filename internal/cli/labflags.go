@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
@@ -40,7 +41,7 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 		_, err = yamlfile.Parse(o.Configuration, text)
 	}
 	if err == nil {
-		if _, err = candidate.KubeProxyChanges(string(text)); err != nil {
+		if _, err = kubeproxy.ParseChanges(string(text)); err != nil {
 			err = fmt.Errorf("%s: %w", o.Configuration, err)
 		}
 	}

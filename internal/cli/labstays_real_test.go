@@ -13,10 +13,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // runningLab is a lab that runs for the duration of a test. It uses the user's real cache, so the binaries are built only once.
@@ -101,7 +101,7 @@ func TestStayingLabForgetsAKilledRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	ofRuns := func() int {
-		list, err := api.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+		list, err := api.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,8 +22,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // misbehavingServer wraps the reference API server, so that a test can inject failures that no built-in fault provides.
@@ -136,7 +136,7 @@ func TestARunStopsIfManyChecksTakeTheServerDown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left, err := client.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel}); err != nil || len(left.Items) > 0 {
+	if left, err := client.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel}); err != nil || len(left.Items) > 0 {
 		t.Errorf("namespaces are left: %v, %v", left, err)
 	}
 }

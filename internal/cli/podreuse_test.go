@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/agent"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
@@ -57,7 +58,7 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 	} {
 		lease, err := c.DataPlane(ctx, candidate.DataPlaneRequest{LendNamespace: true})
 		must(err)
-		want.Namespace, want.Name, want.AnyName, want.Node = lease.(candidate.NamespaceLender).LentNamespace(), "new", true, fakeClusterNodes[0]
+		want.Namespace, want.Name, want.AnyName, want.Node = lease.(contract.NamespaceLender).LentNamespace(), "new", true, fakeClusterNodes[0]
 		got, err := lease.StartPod(ctx, want)
 		must(err)
 		if i == 0 {
@@ -202,7 +203,7 @@ func TestADNSCheckReusesANamespaceOnlyIfNothingCachesNames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if lent := lease.(candidate.NamespaceLender).LentNamespace(); (lent != "") != o.UncachedDNS {
+		if lent := lease.(contract.NamespaceLender).LentNamespace(); (lent != "") != o.UncachedDNS {
 			t.Errorf("uncached: %t, but the namespace is %q", o.UncachedDNS, lent)
 		}
 		lease.Release()
@@ -229,8 +230,8 @@ func TestTheNamespaceOfAFailedCheckIsNotLentAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		lent = append(lent, lease.(candidate.NamespaceLender).LentNamespace())
-		evidence, err := lease.(candidate.Disturbable).Disturbance(t.Context(), candidate.Use{Failed: failed})
+		lent = append(lent, lease.(contract.NamespaceLender).LentNamespace())
+		evidence, err := lease.(contract.Disturbable).Disturbance(t.Context(), contract.Use{Failed: failed})
 		lease.Release()
 		if evidence != "" || err != nil {
 			t.Fatal(evidence, err)

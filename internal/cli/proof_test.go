@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -118,7 +119,7 @@ func TestTrafficToANodePortThatWasAllocatedTwiceFailsTheAllocation(t *testing.T)
 			t.Errorf("%s: the allocation is %s", faults, got)
 		}
 		for _, b := range r.Behaviors() {
-			if b.Name == spec.BehaviorOf(spec.ProxyHealthCheckLocalEndpoints) && (len(b.Failed) > 0) != policiesFail {
+			if b.Name == sixbehaviors.Of(spec.ProxyHealthCheckLocalEndpoints) && (len(b.Failed) > 0) != policiesFail {
 				t.Errorf("%s: %s %s", faults, b.Name, b.String())
 			}
 		}

@@ -32,11 +32,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/reference"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 type recordedRequest struct {
@@ -241,7 +243,7 @@ func recordTierRequests(t *testing.T, clusterOptions fakeClusterOptions) []recor
 	must(err)
 	namespace := func(name string) string {
 		_, err := s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
-			Name: name, Labels: map[string]string{candidate.RunLabel: "run"},
+			Name: name, Labels: map[string]string{testobjects.RunLabel: "run"},
 		}}, metav1.CreateOptions{})
 		must(err)
 		return name
@@ -295,7 +297,7 @@ func expectAPIChecksReuseNamespace(t *testing.T, s *fakeCluster, c *cluster.Clus
 		if err != nil {
 			t.Fatal(err)
 		}
-		names = append(names, lease.(candidate.NamespaceLender).LentNamespace())
+		names = append(names, lease.(contract.NamespaceLender).LentNamespace())
 		if i == 1 {
 			left := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "left"}, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}}}
 			if _, err := s.admin.CoreV1().Services(names[i]).Create(t.Context(), left, metav1.CreateOptions{}); err != nil {
@@ -322,7 +324,7 @@ func expectSecondLeaseReusesPod(t *testing.T, s *fakeCluster, c *cluster.Cluster
 	wanted := candidate.Pod{PodName: candidate.PodName{Name: "app-1"}, AnyName: true, Labels: map[string]string{"app": "first"}}
 	first, err := c.DataPlane(ctx, candidate.DataPlaneRequest{LendNamespace: true})
 	must(err)
-	wanted.Namespace, wanted.Node = first.(candidate.NamespaceLender).LentNamespace(), first.Nodes()[0].Name
+	wanted.Namespace, wanted.Node = first.(contract.NamespaceLender).LentNamespace(), first.Nodes()[0].Name
 	kept, err := first.StartPod(ctx, wanted)
 	must(err)
 	must(first.SetReady(ctx, kept.PodName, false))
@@ -336,7 +338,7 @@ func expectSecondLeaseReusesPod(t *testing.T, s *fakeCluster, c *cluster.Cluster
 
 	second, err := c.DataPlane(ctx, candidate.DataPlaneRequest{LendNamespace: true})
 	must(err)
-	if got := second.(candidate.NamespaceLender).LentNamespace(); got != wanted.Namespace {
+	if got := second.(contract.NamespaceLender).LentNamespace(); got != wanted.Namespace {
 		t.Fatalf("the second lease has the namespace %s, want %s", got, wanted.Namespace)
 	}
 	slices, err := s.admin.DiscoveryV1().EndpointSlices(wanted.Namespace).List(ctx, metav1.ListOptions{})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/collection"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
@@ -78,7 +78,7 @@ func addBundle(out io.Writer, archive, dir, mode string) error {
 	if err := writeCollectionFiles(dir, files); err != nil {
 		return err
 	}
-	if spec.Published(e.Report.Catalogue) == nil {
+	if publications.Find(e.Report.Catalogue) == nil {
 		fmt.Fprintln(os.Stderr, "warning: the bundle's catalogue is unpublished, so later releases may not verify it; see reports/CONTRIBUTING.md")
 	}
 	fmt.Fprintln(out, plaintext.Line(fmt.Sprintf("valid; %s: %s", e.Report.Title(), e.Report.VerdictLine())))

@@ -15,9 +15,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func TestNoEndingLeavesAnOldResult(t *testing.T) {
@@ -54,7 +55,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 		{"run --disposable", "never uses the default context", report.ExitUsage},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded", "reports:", report.ExitConformant},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded --require-complete", "were not tested: proxy-tcp-forwarded", report.ExitUnknown},
-		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first-3", candidate.SetupFailed, report.ExitUnknown},
+		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first-3", contract.SetupFailed, report.ExitUnknown},
 		{"doctor", "problem  API server", report.ExitUnknown},
 		{"doctor --context c --focus proxy-tcp-forwarded --agent-image agent", "ok       host network", report.ExitConformant},
 	}) {
@@ -69,7 +70,7 @@ func TestAFirewallBeforeThePodsIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", shouldTimeOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }})
 	_, errs, code := runConformance(t, t.TempDir(), "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--agent-image", "agent", "--suite", "proxy")
-	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 	if err != nil || code != report.ExitUnknown || strings.Count(errs, "TCP port 9599") != 1 || len(left.Items) > 0 {
 		t.Errorf("exit code %d, %d namespaces left, %v\n%s", code, len(left.Items), err, errs)
 	}
@@ -101,7 +102,7 @@ func TestARestartInAClusterInUseStopsTheRun(t *testing.T) {
 	s.admin.CoreV1().Pods(metav1.NamespaceSystem).Create(t.Context(), pod, metav1.CreateOptions{})
 	setState(corev1.ContainerState{Running: &corev1.ContainerStateRunning{}})
 	out, errs, code := runConformance(t, t.TempDir(), "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", "api-annotation-syntax")
-	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 	if err != nil || code != report.ExitUnknown || !strings.Contains(out, "exited with code 2; running at the time: api-annotation-syntax") || len(left.Items) > 0 {
 		t.Errorf("exit code %d, %d namespaces left, %v\n%s%s", code, len(left.Items), err, out, errs)
 	}

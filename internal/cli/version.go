@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
@@ -23,6 +23,6 @@ func newVersion() *cobra.Command {
 
 func printVersion(out io.Writer) {
 	fmt.Fprintf(out, "conformance %s %s %s/%s\n", check.BuildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-	fmt.Fprintf(out, "catalogue %s\n", spec.Digest())
-	fmt.Fprintf(out, "catalogue version %s\n", catalogues.Name(spec.Digest()))
+	fmt.Fprintf(out, "catalogue %s\n", publications.Digest())
+	fmt.Fprintf(out, "catalogue version %s\n", catalogues.Name(publications.Digest()))
 }

@@ -8,12 +8,13 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// BehaviorResult is the result of a run for one of the six headline behaviors of spec.Behaviors, such as traffic policies.
+// BehaviorResult is the result of a run for one of the six headline behaviors of sixbehaviors.All, such as traffic policies.
 type BehaviorResult struct {
 	// Name is the translation key of the behavior, and Class is the CSS class of the result.
 	Name, Class string
@@ -42,7 +43,7 @@ var settingsByBehavior = map[string][]serviceSetting{
 	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
 }
 
-// behaviorGroups returns the verdict of each spec.Behavior (a group of requirements, such as traffic policies). A failed MUST outside the group also fails it
+// behaviorGroups returns the verdict of each sixbehaviors.Behavior (a group of requirements, such as traffic policies). A failed MUST outside the group also fails it
 // if the failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
 	v := r.computeVerdicts(r.catalogue(), verdict.Policy{})
@@ -63,7 +64,7 @@ func (r *Report) behaviorGroups() []verdict.Group {
 			if q.Level != spec.Must || !q.Broken || slices.Contains(g.Members, q) {
 				continue
 			}
-			if failuresNeedSetting(failures[q.ID], settingsByBehavior[g.Name]) || spec.Behaviors()[i].FailedByRefusal(q.ID) && hasRejectedCreate(failures[q.ID]) {
+			if failuresNeedSetting(failures[q.ID], settingsByBehavior[g.Name]) || sixbehaviors.All()[i].FailedByRefusal(q.ID) && hasRejectedCreate(failures[q.ID]) {
 				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
 			}
 		}
@@ -104,7 +105,7 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 		v := check.Verdict(g.Verdict)
 		b := BehaviorResult{Name: g.Name, Class: cssClassByVerdict[v], Result: qualifiedResult(v)}
 		incomplete, causes := map[spec.ID]bool{}, map[spec.ID]bool{}
-		for _, id := range spec.Behaviors()[i].DefinedBy {
+		for _, id := range sixbehaviors.All()[i].DefinedBy {
 			incomplete[id] = true
 		}
 		for _, q := range g.Members {

@@ -43,7 +43,7 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	return claim
 }
 
-// PassesEveryBehavior reports whether all six headline behaviors (spec.Behaviors), such as traffic policies, passed in full.
+// PassesEveryBehavior reports whether all six headline behaviors (sixbehaviors.All), such as traffic policies, passed in full.
 func (r *Report) PassesEveryBehavior() bool {
 	return !slices.ContainsFunc(r.behaviorGroups(), func(g verdict.Group) bool { return g.Verdict != verdict.Passed })
 }

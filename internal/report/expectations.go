@@ -135,7 +135,7 @@ func RunExpectations(c *candidate.Description) (Expectations, error) {
 // publishedList is the embedded list of one implementation.
 func publishedList(implementation string) (Expectations, error) {
 	name := "expectations/" + path.Base(implementation) + ".yaml"
-	data, err := fs.ReadFile(fixtures.Expectations, name)
+	data, err := fs.ReadFile(fixtures.Files, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Expectations{}, nil
 	}
@@ -150,7 +150,7 @@ func publishedList(implementation string) (Expectations, error) {
 // another one nobody would look for it. A bug says what it waits for, and ends on a day, unless a later version is known
 // to be free of it. What is released stays as it is.
 func CheckPublished() error {
-	names, err := fs.Glob(fixtures.Expectations, "expectations/*.yaml")
+	names, err := fs.Glob(fixtures.Files, "expectations/*.yaml")
 	if err != nil {
 		return err
 	}

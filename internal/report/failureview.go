@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/nodenames"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -68,7 +69,7 @@ func (r *Report) failureViews() (views []failureView) {
 	for _, root := range r.Roots {
 		blocks[root.Requirement] = root.Blocks
 	}
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		for i, id := range b.DefinedBy { // sort the requirements that define a headline behavior first, in their listed order
 			blocks[id] = math.MaxInt - i
 		}
@@ -123,7 +124,7 @@ func (r *Report) failureViews() (views []failureView) {
 }
 
 // isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms, so failures also match if
-// they concern the same Service field, or allocation counts in the same spec.Behavior, unless their failed cases show distinct bugs.
+// they concern the same Service field, or allocation counts in the same sixbehaviors.Behavior, unless their failed cases show distinct bugs.
 func (v *failureView) isSameBugAs(other *failureView) bool {
 	a, b := v.Requirement, other.Requirement
 	switch {
@@ -131,8 +132,8 @@ func (v *failureView) isSameBugAs(other *failureView) bool {
 		return true
 	case !v.bug.Typed() || v.Check.Suite == "proxy" || other.Check.Suite == "proxy" || v.bug.Apart(other.bug.Pattern):
 		return false
-	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && spec.BehaviorOf(a.ID) != "":
-		return spec.BehaviorOf(a.ID) == spec.BehaviorOf(b.ID)
+	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && sixbehaviors.Of(a.ID) != "":
+		return sixbehaviors.Of(a.ID) == sixbehaviors.Of(b.ID)
 	}
 	return a.ID == b.ID || (v.bug.Observed == other.bug.Observed || v.bug.Request+other.bug.Request == "") &&
 		slices.ContainsFunc(a.Sources, func(source string) bool {
@@ -291,7 +292,7 @@ func hasWorkingDestination(cases []verdict.Case) bool {
 func triggeringSettings(id spec.ID, needs []string) []string {
 	var premise string
 	switch {
-	case spec.BehaviorOf(id) == "affinity-timeouts":
+	case sixbehaviors.Of(id) == "affinity-timeouts":
 		premise = "sessionAffinity: ClientIP"
 	case strings.HasPrefix(string(id), "proxy-internal-local-"):
 		premise = "internalTrafficPolicy: Local"

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
 )
@@ -104,7 +105,7 @@ type requirementView struct {
 	Notes      string
 	Sources    []spec.Reference
 	Deviations []spec.Deviation
-	Bugs       []spec.RealBug
+	Bugs       []realbugs.RealBug
 	MoreBugs   int // the number of bugs omitted from Bugs; `conformance explain` and the website list them
 	Checks     []checkView
 }
@@ -176,7 +177,7 @@ func (r *Report) HTML() ([]byte, error) {
 		q.Class, q.Words = cssClassAndResult(verdict.Verdict, verdict.KnownDeviation)
 		if known := spec.Default().Get(verdict.ID); known != nil {
 			q.Suite, q.Feature, q.Notes = string(known.Area), known.Feature, known.Notes
-			q.Sources, q.Deviations, q.Bugs = spec.Default().References(known), known.Deviations, spec.RealBugs(known.ID)
+			q.Sources, q.Deviations, q.Bugs = spec.Default().References(known), known.Deviations, realbugs.RealBugs(known.ID)
 			q.MoreBugs = max(0, len(q.Bugs)-maxShownBugs)
 			q.Bugs = q.Bugs[:len(q.Bugs)-q.MoreBugs]
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -28,7 +29,7 @@ func RequirementIDs() Face {
 
 func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) string) ([]byte, error) {
 	var groups []string
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		groups = append(groups, b.Name)
 	}
 	results, cases, explained := r.ResultsByID(), map[string][]junitCase{}, r.ExitCode() == ExitConformant
@@ -39,7 +40,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 		if q.Unchecked != "" && results[q.ID].ID == "" {
 			continue
 		}
-		group := cmp.Or(spec.BehaviorOf(q.ID), "other-"+string(q.Area))
+		group := cmp.Or(sixbehaviors.Of(q.ID), "other-"+string(q.Area))
 		if !slices.Contains(groups, group) {
 			groups = append(groups, group)
 		}

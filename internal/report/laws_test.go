@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -89,7 +90,7 @@ func verdictsAsJSON(r *Report) string {
 
 func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 	// Earlier releases parsed some of these messages to decide a verdict.
-	texts := []string{"other words", check.Interrupted, candidate.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
+	texts := []string{"other words", check.Interrupted, contract.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
 	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		if file, _, err := Baseline(BaselineOptions{}, Build(r.Run, r.results[:len(r.results)/2])); err == nil {
 			r.Expectations = parseUserExpectations(t, string(file))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -38,7 +39,7 @@ type earlierFields struct {
 
 // renameChecks gives the checks of an earlier catalogue their current names.
 func (r *Report) renameChecks() {
-	if r.Catalogue == spec.Digest() {
+	if r.Catalogue == publications.Digest() {
 		return
 	}
 	for i := range r.Checks {

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -123,7 +124,7 @@ func profileVerdict(r *Report, name spec.Profile) check.Verdict {
 
 func TestOneClusterCompletesDistribution(t *testing.T) {
 	var passed []check.Result
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		for _, id := range b.DefinedBy {
 			passed = append(passed, result(id, "defining", check.Conformant))
 		}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 )
 
 func TestThePageShowsTheClassOfAPublicBug(t *testing.T) {
 	requirements := spec.Default().Requirements
 	i := slices.IndexFunc(requirements, func(r spec.Requirement) bool {
-		bugs := spec.RealBugs(r.ID)
-		return len(bugs) == 1 && bugs[0].Class == spec.BugSameTrigger
+		bugs := realbugs.RealBugs(r.ID)
+		return len(bugs) == 1 && bugs[0].Class == realbugs.BugSameTrigger
 	})
 	if i < 0 {
 		t.Fatal("no requirement has a single public bug of the class same-trigger")
@@ -23,7 +24,7 @@ func TestThePageShowsTheClassOfAPublicBug(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := spec.RealBugs(id)[0].Issue + `</a> (<span data-w="bug-same-trigger">same trigger on a fault</span>, <span data-w="model-labelled">model-labelled</span>)`
+	want := realbugs.RealBugs(id)[0].Issue + `</a> (<span data-w="bug-same-trigger">same trigger on a fault</span>, <span data-w="model-labelled">model-labelled</span>)`
 	if !strings.Contains(string(page), want) {
 		t.Errorf("the page lacks %s", want)
 	}

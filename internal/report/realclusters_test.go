@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -92,7 +93,7 @@ func TestEachRequirementOfACheckShowsItsOwnEvidence(t *testing.T) {
 
 func TestEveryFailedMustIsPrintedInFull(t *testing.T) {
 	var results []check.Result
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		results = append(results, result(b.DefinedBy[0], "a", check.NonConformant))
 	}
 	r := Build(Run{}, results)

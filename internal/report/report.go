@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -33,7 +34,7 @@ type Report struct {
 	Started       time.Time             `json:"started"`
 	Seconds       float64               `json:"seconds"`
 	Seed          int64                 `json:"seed"`
-	// Catalogue is the digest of the requirements that the run judged by, see spec.Digest.
+	// Catalogue is the digest of the requirements that the run judged by, see publications.Digest.
 	Catalogue string `json:"catalogue,omitempty"`
 	// Revision identifies the rules that the derived fields follow, which only the current revision can recompute.
 	Revision int `json:"revision,omitempty"`
@@ -234,7 +235,7 @@ func Build(run Run, results []check.Result) *Report { return build(spec.Default(
 func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r := &Report{
 		SchemaVersion: SchemaVersion, Revision: currentRevision, RequireComplete: run.RequireComplete, Outages: run.Outages, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
-		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
+		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: publications.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	r.Parts = countResults(run.Parts, len(results))
 	definitions := sync.OnceValue(func() map[string][]catalogues.Check {

@@ -115,7 +115,7 @@ func (r *Report) Conclusion() check.Verdict {
 	return r.Verdict
 }
 
-// isPassedQuickRun reports whether this is a --quick run that passed all six headline behaviors (spec.Behaviors), such as traffic policies.
+// isPassedQuickRun reports whether this is a --quick run that passed all six headline behaviors (sixbehaviors.All), such as traffic policies.
 func (r *Report) isPassedQuickRun() bool {
 	return r.Selection != nil && r.Selection.Quick && r.Conclusion() == InPart && r.PassesEveryBehavior()
 }

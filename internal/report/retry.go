@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -43,7 +44,7 @@ func (r *Report) isRerunOf(earlier *Report) bool { return r.Selection.RerunOf.Eq
 func checkMergeable(earlier, later *Report) error {
 	for _, r := range []*Report{earlier, later} {
 		switch {
-		case r.Catalogue != spec.Digest() || r.Selection == nil || r.Migrated():
+		case r.Catalogue != publications.Digest() || r.Selection == nil || r.Migrated():
 			return fmt.Errorf("one was written by another release, conformance %s", visible(r.SuiteVersion))
 		case r.Selection.ofShard():
 			return errors.New("one is a shard; merge all shards of its run first")

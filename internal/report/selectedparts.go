@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -44,7 +45,7 @@ func (r *Report) selectedParts(catalogue *spec.Catalogue) (parts []verdict.Part)
 				p.Requirements = append(p.Requirements, id)
 			}
 		}
-		if b := spec.BehaviorNamed(pattern); b != nil {
+		if b := sixbehaviors.Named(pattern); b != nil {
 			p.Behavior = b.Name
 		} else if p.Requirements == nil {
 			p = checksWhere(p.Name, func(c *CheckVerdict) bool { return matches(c.Check) })

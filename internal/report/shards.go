@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 )
 
 // ShardReport is the report of one shard, and where it was read from.
@@ -99,7 +100,7 @@ func (s ShardReport) validate() error {
 		return fmt.Errorf("%s is the report of a whole run: it can be merged only with other whole runs", s.Path)
 	case s.Selection.Shard.Index < 1 || s.Selection.Shard.Index > s.Selection.Shard.Of:
 		return fmt.Errorf("%s has the invalid shard number %s", s.Path, s.Selection.Shard)
-	case s.Catalogue != spec.Digest() || s.Migrated():
+	case s.Catalogue != publications.Digest() || s.Migrated():
 		return fmt.Errorf("%s uses a different catalogue from this binary: merge it with conformance %s", s.Path, visible(s.SuiteVersion))
 	case s.Interrupted || s.NotRun > 0:
 		return fmt.Errorf("%s is incomplete, %s did not finish: run shard %s again", s.Path, counted(s.CutOff(), "check"), s.Selection.Shard)

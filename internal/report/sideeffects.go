@@ -7,11 +7,12 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failsItsBehavior reports whether requirement q fails its behavior (a group of requirements; see spec.Behavior). If q's failures are probably side effects of
+// failsItsBehavior reports whether requirement q fails its behavior (a group of requirements; see sixbehaviors.Behavior). If q's failures are probably side effects of
 // a bug in another behavior, q's behavior is only inconclusive. The result affects neither the exit code nor a profile.
 func (r *Report) failsItsBehavior(q *verdict.Requirement, v *verdict.Verdicts) bool {
 	switch {
@@ -23,24 +24,24 @@ func (r *Report) failsItsBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 		return false
 	case q.ID == spec.AllocBandOffsetFormula && r.provesBandBoundaryWrong(), q.Verdict != verdict.Blocked:
 		return true
-	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesBandBoundaryWrong(): // a wrong band offset also fails the band order checks
+	case sixbehaviors.Of(q.ID) == sixbehaviors.Of(spec.AllocUpperBandFirst) && r.provesBandBoundaryWrong(): // a wrong band offset also fails the band order checks
 		return false
 	}
 	return !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
-		behavior := spec.BehaviorOf(base.ID)
-		return base.Broken && base.Level == spec.Must && behavior != "" && behavior != spec.BehaviorOf(q.ID) && slices.Contains(r.catalogue().Foundations(q.ID), base.ID)
+		behavior := sixbehaviors.Of(base.ID)
+		return base.Broken && base.Level == spec.Must && behavior != "" && behavior != sixbehaviors.Of(q.ID) && slices.Contains(r.catalogue().Foundations(q.ID), base.ID)
 	})
 }
 
 // failsOnlyIndirectly reports whether the failures of requirement id are probably side effects of another bug. They are if none of them shows
-// directly that id's spec.Behavior is broken, while another failure shows that a different behavior is.
+// directly that id's sixbehaviors.Behavior is broken, while another failure shows that a different behavior is.
 func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	for _, f := range r.failures() {
-		switch behavior := spec.BehaviorOf(f.Requirement); {
+		switch behavior := sixbehaviors.Of(f.Requirement); {
 		case behavior == "" || f.SetUp || f.knownDeviation() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return isEvidenceAgainst(behavior, c) }):
 		case f.Requirement == id:
 			return false
-		case behavior != spec.BehaviorOf(id) && bug.Level(f.Requirement) == bug.Level(id):
+		case behavior != sixbehaviors.Of(id) && bug.Level(f.Requirement) == bug.Level(id):
 			elsewhere = true
 		}
 	}
@@ -52,11 +53,11 @@ func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 func isEvidenceAgainst(behavior string, c bug.Facts) bool {
 	invalid := c.Observed == bug.Status(http.StatusUnprocessableEntity)
 	switch behavior {
-	case spec.BehaviorOf(spec.AllocUnique):
+	case sixbehaviors.Of(spec.AllocUnique):
 		return !invalid && c.Observed != bug.Missing
-	case spec.BehaviorOf(spec.AllocUpperBandFirst):
+	case sixbehaviors.Of(spec.AllocUpperBandFirst):
 		return !invalid
-	case spec.BehaviorOf(spec.AllocBandOffsetFormula):
+	case sixbehaviors.Of(spec.AllocBandOffsetFormula):
 		return !invalid || strings.HasPrefix(c.Field, "spec.clusterIP")
 	}
 	return true

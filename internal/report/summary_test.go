@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -85,7 +86,7 @@ func TestEveryExemptionHasItsWords(t *testing.T) {
 }
 
 func TestEveryBehaviorNamesRequirements(t *testing.T) {
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		if !words.Has(b.Name) {
 			t.Errorf("%s has no word", b.Name)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 var _ = ginkgo.Describe("ServiceCIDR", func() {
@@ -77,7 +78,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			// A finalizer keeps the ServiceCIDR terminating, so that the server cannot re-create it.
 			held, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
-			held.Finalizers = append(held.Finalizers, candidate.HoldFinalizer)
+			held.Finalizers = append(held.Finalizers, testobjects.HoldFinalizer)
 			_, err = cidrs.Update(ctx, held, metav1.UpdateOptions{})
 			check.Must(err)
 			Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())

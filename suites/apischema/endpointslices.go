@@ -13,9 +13,9 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // endpointSliceCase is a validation test case: the JSON fields of an EndpointSlice, and whether the server must accept them.
@@ -56,7 +56,7 @@ func writeEndpointSlice(ctx context.Context, cp *check.ControlPlane, method, nam
 	a := cp.Do(ctx, method, path, "application/json", body)
 	if a.Code == http.StatusCreated {
 		ginkgo.DeferCleanup(func(ctx context.Context) { // delete the slice, because another check may reuse the namespace
-			check.Must(candidate.Delete(ctx, cp.Client().DiscoveryV1().EndpointSlices(cp.Namespace()), name, metav1.DeleteOptions{}))
+			check.Must(insist.Delete(ctx, cp.Client().DiscoveryV1().EndpointSlices(cp.Namespace()), name, metav1.DeleteOptions{}))
 		})
 	}
 	return a

@@ -12,8 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // provider is a fake load balancer controller. Its finalizer blocks a Service's deletion until the load balancer is gone. It does not clean up
@@ -35,9 +36,9 @@ var providers = map[string]provider{
 	// kubernetes/ingress-gce, pkg/utils/common/finalizer.go.
 	"gke": {finalizer: "gke.networking.io/l4-netlb-v2"},
 	// kubernetes-sigs/cloud-provider-azure, pkg/provider/azure_loadbalancer.go.
-	"azure": {finalizer: candidate.BalancerCleanup},
+	"azure": {finalizer: testobjects.BalancerCleanup},
 	// k3s-io/k3s, pkg/cloudprovider/servicelb.go; Traefik's ports are in k3s-io/docs, docs/networking/networking-services.md.
-	"k3s": {finalizer: candidate.BalancerCleanup, takenPorts: []int32{80, 443}},
+	"k3s": {finalizer: testobjects.BalancerCleanup, takenPorts: []int32{80, 443}},
 }
 
 type loadBalancer struct {
@@ -125,6 +126,6 @@ func (p *provider) desiredIngress(ctx context.Context, svc *corev1.Service, b *l
 func (p *provider) clearForeignStatus(ctx context.Context, namespace, name string) {
 	services := p.client.CoreV1().Services(namespace)
 	if svc, err := services.Get(ctx, name, metav1.GetOptions{}); err == nil && !p.ownsService(svc) && len(svc.Status.LoadBalancer.Ingress) > 0 {
-		_ = candidate.Patch(ctx, services, name, types.MergePatchType, `{"status":{"loadBalancer":{"ingress":null}}}`, "status") // the Service may have been deleted
+		_ = insist.Patch(ctx, services, name, types.MergePatchType, `{"status":{"loadBalancer":{"ingress":null}}}`, "status") // the Service may have been deleted
 	}
 }

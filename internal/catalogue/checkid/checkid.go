@@ -23,7 +23,7 @@ type List map[spec.ID][]string
 
 // Listed returns the embedded list. Callers must not modify it. It panics if the file is invalid, which `make verify` detects.
 var Listed = sync.OnceValue(func() (list List) {
-	if err := yaml.UnmarshalStrict(fixtures.CheckNames, &list); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.Read("checknames.yaml"), &list); err != nil {
 		panic(fmt.Sprintf("embedded check names: %v", err))
 	}
 	return list

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // TCPAndUDP returns a container port of each protocol for each number.
@@ -97,16 +98,16 @@ func ReadyPodObject(name string, labels map[string]string, node, address string)
 func CreatePodObject(ctx context.Context, net *check.Network, object *corev1.Pod) {
 	ginkgo.GinkgoHelper()
 	pods, status := net.Client().CoreV1().Pods(net.Namespace()), object.Status
-	created, err := candidate.Create(ctx, pods, object)
+	created, err := insist.Create(ctx, pods, object)
 	check.Must(err)
 	created.Status = status
-	check.Must(candidate.SetStatus(ctx, pods, created))
+	check.Must(insist.SetStatus(ctx, pods, created))
 }
 
 // RemovePodObject deletes a Pod object with no grace period. A missing Pod is not an error.
 func RemovePodObject(ctx context.Context, net *check.Network, name string) {
 	ginkgo.GinkgoHelper()
-	err := candidate.Delete(ctx, net.Client().CoreV1().Pods(net.Namespace()), name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))})
+	err := insist.Delete(ctx, net.Client().CoreV1().Pods(net.Namespace()), name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))})
 	if !apierrors.IsNotFound(err) {
 		check.Must(err)
 	}

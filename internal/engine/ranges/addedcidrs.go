@@ -14,8 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // addReservedCIDRs adds a ServiceCIDR for each number of host bits, and reserves all but the start of its upper band. The returned function
@@ -35,7 +35,7 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	for _, cidr := range spare {
 		object := &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: cp.Name(cp.Namespace()), Labels: check.RunLabels()}}
 		object.Spec.CIDRs, names = []string{cidr.String()}, append(names, object.Name)
-		_, err := candidate.Create(ctx, cidrs, object)
+		_, err := insist.Create(ctx, cidrs, object)
 		allowed(err)
 		fills = append(fills, &Filled{cidr: cidr, bands: check.BandsOf(cidr)})
 	}

@@ -17,9 +17,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // To fill a large range, IPAddress objects reserve most of its upper band (KEP-1880), and Services take the rest. kube-apiserver counts
@@ -51,7 +51,7 @@ func (f *Filled) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	}
 	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: check.RunLabels()}}
 	Foreign()(ip)
-	if _, err := candidate.Create(ctx, cp.Client().NetworkingV1().IPAddresses(), ip); err != nil {
+	if _, err := insist.Create(ctx, cp.Client().NetworkingV1().IPAddresses(), ip); err != nil {
 		return false
 	}
 	ignored := cp.Create(ctx, check.Service("trial", check.Unserved(), check.WithClusterIP(ip.Name))).Accepted()

@@ -18,8 +18,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // maxServices is how many Services created through one Guard may exist at a time. The limit does not apply if the cluster is Disposable.
@@ -191,7 +191,7 @@ func (g *Guard) confirmWithDryRun(request *http.Request, body []byte, result run
 	switch code := response.StatusCode; {
 	case err != nil:
 		return "", nil, err
-	case code == http.StatusTooManyRequests, code > http.StatusInternalServerError, candidate.TimeoutInside(code, string(stored)):
+	case code == http.StatusTooManyRequests, code > http.StatusInternalServerError, insist.TimeoutInside(code, string(stored)):
 		return "", nil, fmt.Errorf("dry run before the request: status %d", code)
 	case code == http.StatusInternalServerError && suspicion != admissionWebhookReason && (g.NodePorts != nil || suspicion == LoadBalancer):
 		return suspicion, nil, nil // block the write: a dry run may find no free node port although the real request would

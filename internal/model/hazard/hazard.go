@@ -12,7 +12,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Size limits above which an object counts as unsafe.
@@ -56,7 +56,7 @@ func Of(object runtime.Object, primary corev1.IPFamily) string {
 
 func servicePortsHazard(s *corev1.Service) string {
 	switch {
-	case candidate.NeedsProvider(&s.Spec):
+	case testobjects.NeedsProvider(&s.Spec):
 		return loadBalancerHazard
 	case len(s.Spec.Ports) > maxPorts:
 		return fmt.Sprintf("a Service with more than %d ports", maxPorts)

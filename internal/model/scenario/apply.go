@@ -21,7 +21,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // Slots is the number of scenarios that one Environment can hold at a time. A scenario's names and ports are derived from its slot number.
@@ -333,7 +333,7 @@ func (p *Applier) send(ctx context.Context, r Write) error {
 	if endpoints, ok := r.Object.(*corev1.Endpoints); ok {
 		var err error
 		if c := p.env.API.CoreV1().Endpoints(p.env.Namespace); r.Patch != nil {
-			_, err = candidate.Update(ctx, c, endpoints.DeepCopy())
+			_, err = insist.Update(ctx, c, endpoints.DeepCopy())
 		} else {
 			_, err = sendWrite(ctx, c, endpoints, r)
 		}
@@ -342,7 +342,7 @@ func (p *Applier) send(ctx context.Context, r Write) error {
 	if slice, ok := r.Object.(*discoveryv1.EndpointSlice); ok {
 		var err error
 		if c := p.env.API.DiscoveryV1().EndpointSlices(p.env.Namespace); r.Patch != nil {
-			_, err = candidate.Update(ctx, c, slice.DeepCopy()) // the suite's RBAC role cannot patch EndpointSlices
+			_, err = insist.Update(ctx, c, slice.DeepCopy()) // the suite's RBAC role cannot patch EndpointSlices
 		} else {
 			_, err = sendWrite(ctx, c, slice, r)
 		}
@@ -410,15 +410,15 @@ type objectClient[T any] interface {
 func sendWrite[T metav1.Object](ctx context.Context, c objectClient[T], object T, r Write) (stored T, err error) {
 	switch {
 	case r.Remove:
-		return stored, candidate.Delete(ctx, c, object.GetName(), metav1.DeleteOptions{})
+		return stored, insist.Delete(ctx, c, object.GetName(), metav1.DeleteOptions{})
 	case r.Patch == nil:
-		return candidate.Create(ctx, c, object)
+		return insist.Create(ctx, c, object)
 	}
 	var subresources []string
 	if r.Status {
 		subresources = []string{"status"}
 	}
-	err = candidate.Insist(ctx, func(bool) error {
+	err = insist.Do(ctx, func(bool) error {
 		stored, err = c.Patch(ctx, object.GetName(), types.MergePatchType, r.Patch, metav1.PatchOptions{}, subresources...)
 		return err
 	})

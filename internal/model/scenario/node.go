@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // ChangingNode is the number of the one node that scenarios can change. It starts in the zone of node 0.
@@ -115,13 +116,13 @@ func (c *NodeControl) writeObject(ctx context.Context, from, to Node) (err error
 	case to.Absent && from.Absent:
 		return nil
 	case to.Absent:
-		return errors.Join(c.owner.Interfere(ctx, object.Name, candidate.FlushRules), candidate.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
+		return errors.Join(c.owner.Interfere(ctx, object.Name, candidate.FlushRules), insist.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
 	case from.Absent:
 		object.ResourceVersion, object.UID, object.Status = "", "", corev1.NodeStatus{}
 		metav1.SetMetaDataLabel(&object.ObjectMeta, corev1.LabelTopologyZone, c.env.zoneIn(to))
-		_, err = candidate.Create(ctx, nodes, object)
+		_, err = insist.Create(ctx, nodes, object)
 	case from.Moved != to.Moved:
-		err = candidate.Patch(ctx, nodes, object.Name, types.MergePatchType, fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, c.env.zoneIn(to)))
+		err = insist.Patch(ctx, nodes, object.Name, types.MergePatchType, fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, c.env.zoneIn(to)))
 	}
 	if err != nil || !from.Absent && from.SecondAddress == to.SecondAddress {
 		return err
@@ -133,7 +134,7 @@ func (c *NodeControl) writeObject(ctx context.Context, from, to Node) (err error
 	for _, a := range c.env.secondAddressesIn(to) {
 		object.Status.Addresses = append(object.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: a.String()})
 	}
-	return candidate.SetStatus(ctx, nodes, object)
+	return insist.SetStatus(ctx, nodes, object)
 }
 
 // NodesAfter returns the nodes with the zones that they have at the end of a scenario.

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 const (
@@ -30,7 +31,7 @@ func mustParse(t *testing.T, text string) Scenario {
 
 func newTestEnvironment() *Environment {
 	e := &Environment{Namespace: "ns", AddressOf: func(candidate.Client, corev1.IPFamily) netip.Addr { return netip.MustParseAddr("192.0.2.1") }}
-	e.Externals = new(candidate.ExternalAddresses).Take()
+	e.Externals = new(contract.ExternalAddresses).Take()
 	return e
 }
 

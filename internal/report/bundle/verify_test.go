@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -114,7 +115,7 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 	paths = paths[:effort.Samples(len(paths))]
 	for _, path := range paths {
 		files, original := mustOpenBundle(t, path)
-		if spec.Published(original.Catalogue) == nil {
+		if publications.Find(original.Catalogue) == nil {
 			t.Fatalf("%s: add catalogue %s to fixtures/publications.yaml", path, original.Catalogue)
 		}
 		if findings := contentFindings(files, cloneReport(original)); len(findings) > 0 {
@@ -225,7 +226,7 @@ func TestAnEditedVerdictOfAMigratedReportIsRefused(t *testing.T) {
 			r.Summary.Requirements.NonConformant--
 			r.Summary.Requirements.Conformant++
 		},
-		"was not published with report revision": func(r *report.Report) { r.Catalogue = spec.Digest() },
+		"was not published with report revision": func(r *report.Report) { r.Catalogue = publications.Digest() },
 	} {
 		r := cloneReport(original)
 		edit(r)

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 )
 
 // recordSet is a catalogue index as a set of JSON lines. The file of each catalogue version lists the lines that it removes from the previous version
@@ -106,7 +107,7 @@ func (all recordSet) index() (*Index, error) {
 // Generate returns the index file of this binary's catalogue, and its path in fsys (the fixtures directory). Until the catalogue is
 // published, every change to it rewrites the same file.
 func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error) {
-	for i, p := range spec.Publications() {
+	for i, p := range publications.Publications() {
 		all, err := loadRecords(fsys, i+1)
 		if err != nil {
 			return "", nil, err
@@ -115,7 +116,7 @@ func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error
 			return "", nil, fmt.Errorf("entry %d of publications.yaml does not match %s: versions count from 1, and make generate runs before an entry is added", i+1, indexFileName(i+1))
 		}
 	}
-	version := Version(spec.Digest())
+	version := Version(publications.Digest())
 	previous, err := loadRecords(fsys, version-1)
 	if err != nil {
 		return "", nil, err
@@ -130,8 +131,8 @@ func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error
 // CurrentNames maps the name that a check had in any catalogue to the name that it has now.
 var CurrentNames = sync.OnceValue(func() map[string]string {
 	names := map[string]string{}
-	for _, p := range spec.Publications() {
-		data, _ := fixtures.Catalogues.ReadFile(indexFileName(p.Version)) // `make verify` has read and decoded it
+	for _, p := range publications.Publications() {
+		data, _ := fixtures.Files.ReadFile(indexFileName(p.Version)) // `make verify` has read and decoded it
 		for line := range bytes.Lines(data) {
 			var r record
 			if bytes.HasPrefix(line, []byte(`+{"check"`)) && json.Unmarshal(line[1:], &r) == nil {

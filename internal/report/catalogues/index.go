@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
@@ -70,11 +71,11 @@ type requirement struct {
 // Version returns the number of the catalogue with the given digest, or 0 if this binary does not know it. The binary's own catalogue has the next
 // free number until it is published.
 func Version(digest string) int {
-	if p := spec.Published(digest); p != nil {
+	if p := publications.Find(digest); p != nil {
 		return p.Version
 	}
-	if digest == spec.Digest() {
-		return len(spec.Publications()) + 1
+	if digest == publications.Digest() {
+		return len(publications.Publications()) + 1
 	}
 	return 0
 }
@@ -84,7 +85,7 @@ func Name(digest string) string {
 	switch v := Version(digest); {
 	case v == 0:
 		return "unknown"
-	case spec.Published(digest) == nil:
+	case publications.Find(digest) == nil:
 		return fmt.Sprintf("%d (unpublished)", v)
 	default:
 		return strconv.Itoa(v)
@@ -93,7 +94,7 @@ func Name(digest string) string {
 
 // Requirements returns the requirements of the catalogue with the given digest, or nil if this binary does not know it.
 func Requirements(digest string) *spec.Catalogue {
-	if digest == spec.Digest() {
+	if digest == publications.Digest() {
 		return spec.Default()
 	}
 	if index := Lookup(digest); index != nil {
@@ -105,8 +106,8 @@ func Requirements(digest string) *spec.Catalogue {
 // CurrentChecks returns the declared checks, keyed by name. If none are given, it returns the checks in the binary's own index, which is
 // empty until `make generate` has written it.
 func CurrentChecks(declared []Check) map[string][]Check {
-	if _, err := fs.Stat(fixtures.Catalogues, indexFileName(Version(spec.Digest()))); err == nil && len(declared) == 0 {
-		return Lookup(spec.Digest()).Checks
+	if _, err := fs.Stat(fixtures.Files, indexFileName(Version(publications.Digest()))); err == nil && len(declared) == 0 {
+		return Lookup(publications.Digest()).Checks
 	}
 	all := map[string][]Check{}
 	for i := range declared {
@@ -118,7 +119,7 @@ func CurrentChecks(declared []Check) map[string][]Check {
 var indexCache sync.Map // maps a catalogue digest to its *Index
 
 // OfVersion returns the index of a published catalogue version.
-func OfVersion(version int) *Index { return Lookup(spec.Publications()[version-1].Digest) }
+func OfVersion(version int) *Index { return Lookup(publications.Publications()[version-1].Digest) }
 
 // Lookup returns the index of the catalogue with the given digest, or nil if this binary does not know it. It panics if the embedded files
 // are broken, which `make verify` rules out. It is safe for concurrent use; callers must not modify the result.
@@ -130,7 +131,7 @@ func Lookup(digest string) *Index {
 	if index, ok := indexCache.Load(digest); ok {
 		return index.(*Index)
 	}
-	all, err := loadRecords(fixtures.Catalogues, version)
+	all, err := loadRecords(fixtures.Files, version)
 	var index *Index
 	if err == nil {
 		index, err = all.index()
@@ -145,17 +146,17 @@ func Lookup(digest string) *Index {
 // currentRecords returns the records of this binary's catalogue. Once the catalogue is published, its stored records are always included.
 func currentRecords(fsys fs.FS, declared []Check) (all recordSet, err error) {
 	all = recordSet{}
-	if p := spec.Published(spec.Digest()); p != nil {
+	if p := publications.Find(publications.Digest()); p != nil {
 		if all, err = loadRecords(fsys, p.Version); err != nil {
 			return nil, err
 		}
 	}
-	all.add(record{Digest: spec.Digest()})
+	all.add(record{Digest: publications.Digest()})
 	all.addRequirements(spec.Default())
 	for i := range declared {
 		all.add(record{Check: new(declared[i])})
 	}
-	return all, all.addDeviations(fixtures.Expectations)
+	return all, all.addDeviations(fixtures.Files)
 }
 
 func (all recordSet) addRequirements(c *spec.Catalogue) {
@@ -195,7 +196,7 @@ func (all recordSet) addDeviations(fsys fs.FS) error {
 
 // StableName returns a name for the check that stays the same across catalogues, even if its title was reworded.
 func StableName(digest, name string) string {
-	if digest != spec.Digest() {
+	if digest != publications.Digest() {
 		if index := Lookup(digest); index != nil && len(index.Checks[name]) > 0 {
 			return index.Checks[name][0].Stable
 		}

@@ -9,10 +9,11 @@ import (
 
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 )
 
 func TestEveryPublishedCatalogueHasAConsistentIndex(t *testing.T) {
-	for i, p := range spec.Publications() {
+	for i, p := range publications.Publications() {
 		index := Lookup(p.Digest)
 		if Name(p.Digest) != strconv.Itoa(i+1) || len(index.Checks) == 0 || len(index.Deviations) == 0 {
 			t.Errorf("catalogue %d is named %s, with %d checks and %d deviations", i+1, Name(p.Digest), len(index.Checks), len(index.Deviations))
@@ -29,13 +30,13 @@ func TestEveryPublishedCatalogueHasAConsistentIndex(t *testing.T) {
 }
 
 func TestTheGeneratedIndexRestoresTheCatalogue(t *testing.T) {
-	name, file, err := Generate(fixtures.Catalogues, []Check{{Name: "alloc-unique: new", Requirements: []spec.ID{spec.AllocUnique}}})
+	name, file, err := Generate(fixtures.Files, []Check{{Name: "alloc-unique: new", Requirements: []spec.ID{spec.AllocUnique}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	version, fsys := Version(spec.Digest()), fstest.MapFS{name: {Data: file}}
+	version, fsys := Version(publications.Digest()), fstest.MapFS{name: {Data: file}}
 	for v := 1; v < version; v++ {
-		data, _ := fixtures.Catalogues.ReadFile(indexFileName(v))
+		data, _ := fixtures.Files.ReadFile(indexFileName(v))
 		fsys[indexFileName(v)] = &fstest.MapFile{Data: data}
 	}
 	all, err := loadRecords(fsys, version)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report"
 )
 
@@ -27,7 +27,7 @@ func TestTheIndexLeadsWithTheNewestResultOfEachImplementation(t *testing.T) {
 		r := report.Build(report.Run{Submitter: &report.Submitter{Project: project, Version: version}}, nil)
 		all = append(all, Entry{Implementation: project, Version: version, Mode: "m", Report: r})
 	}
-	all[3].Report.Catalogue = spec.Publications()[0].Digest
+	all[3].Report.Catalogue = publications.Publications()[0].Digest
 	files, err := Index(all)
 	lead, _, _ := strings.Cut(string(files[IndexFile]), "## Catalogue")
 	if err != nil || strings.Count(lead, "report.md") != 2 || !strings.Contains(lead, "(a/v1.0.0+k3s10/m/") || !strings.Contains(lead, "(b/v1/m/report.md), catalogue 1: ") {

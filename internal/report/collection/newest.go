@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
@@ -20,15 +20,15 @@ A report of one component, such as a proxy, does not cover the behaviors of the 
 
 `
 
-// newestTable renders a Markdown table with the result of each headline behavior (spec.Behaviors) in each implementation's newest reports. The entries must be
+// newestTable renders a Markdown table with the result of each headline behavior (sixbehaviors.All) in each implementation's newest reports. The entries must be
 // sorted by catalogue and then by version, newest first.
 func newestTable(all []Entry) string {
 	var b, others strings.Builder
 	b.WriteString(newestTableHeader + "| implementation | catalogue | verdict |")
-	for _, behavior := range spec.Behaviors() {
+	for _, behavior := range sixbehaviors.All() {
 		fmt.Fprintf(&b, " %s |", words.Say(behavior.Name))
 	}
-	b.WriteString("\n|" + strings.Repeat("---|", 3+len(spec.Behaviors())) + "\n")
+	b.WriteString("\n|" + strings.Repeat("---|", 3+len(sixbehaviors.All())) + "\n")
 	newest := map[string]*Entry{}
 	for i := range all {
 		e, r := &all[i], all[i].Report

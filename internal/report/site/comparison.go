@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/collection"
@@ -82,7 +83,7 @@ func newComparison(entries []*collection.Entry) *comparison {
 		}
 		return c.Key[i]
 	}
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		c.Behaviors = append(c.Behaviors, comparisonRow{Name: b.Name})
 	}
 	results := map[spec.Profile][]resultSymbol{}

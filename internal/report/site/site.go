@@ -19,6 +19,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/collection"
 	"github.com/service-conformance/conformance/internal/report/words"
@@ -434,7 +435,7 @@ func (s *builder) buildImplementationPage(name string, all []collection.Entry) *
 type requirementView struct {
 	*spec.Requirement
 	Sources []spec.Reference
-	Bugs    []spec.RealBug
+	Bugs    []realbugs.RealBug
 	Rows    []verdictRow
 	// Silent lists the names of the reports that do not contain the requirement.
 	Silent []string
@@ -448,7 +449,7 @@ type verdictRow struct {
 func (r *requirementView) title() string { return string(r.ID) }
 
 func newRequirementView(r *spec.Requirement, all []collection.Entry, lines []reportRow, verdicts []map[spec.ID]report.RequirementVerdict) *requirementView {
-	page := &requirementView{Requirement: r, Sources: spec.Default().References(r), Bugs: spec.RealBugs(r.ID)}
+	page := &requirementView{Requirement: r, Sources: spec.Default().References(r), Bugs: realbugs.RealBugs(r.ID)}
 	for i := range all {
 		e := &all[i]
 		v, inReport := verdicts[i][r.ID]

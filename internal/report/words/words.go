@@ -101,7 +101,7 @@ func placeholderNumbers(text string) (all []string) {
 
 // embeddedMessages returns the built-in messages. A test verifies that they load.
 var embeddedMessages = sync.OnceValue(func() Table {
-	all, err := Load(fixtures.Words, "words")
+	all, err := Load(fixtures.Files, "words")
 	if err != nil {
 		panic(fmt.Sprintf("embedded words: %v", err))
 	}

@@ -12,10 +12,11 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 )
 
 func TestWordsAreThereInEveryLanguage(t *testing.T) {
-	all, err := Load(fixtures.Words, "words")
+	all, err := Load(fixtures.Files, "words")
 	if err != nil {
 		t.Error(err)
 	}
@@ -46,7 +47,7 @@ func TestEveryVerdictHasItsWord(t *testing.T) {
 }
 
 func TestEveryBugClassHasItsWord(t *testing.T) {
-	for _, b := range spec.AllRealBugs() {
+	for _, b := range realbugs.All() {
 		if key := "bug-" + string(b.Class); Has(key) != b.Class.Counted() {
 			t.Errorf("%s: the word %s must exist only if the class is shown", b.Issue, key)
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // settings maps the field paths of an object, without the "spec." or "metadata." prefix, to their values in flow-style YAML.
@@ -64,7 +65,9 @@ func (s settings) add(prefix string, object map[string]any) {
 		case !nested:
 			s[prefix+key] = flowYAML(value)
 		case key == "labels" || key == "annotations" || key == "selector":
-			maps.DeleteFunc(inner, func(name string, _ any) bool { return name == candidate.RunLabel || name == candidate.CheckAnnotation })
+			maps.DeleteFunc(inner, func(name string, _ any) bool {
+				return name == testobjects.RunLabel || name == testobjects.CheckAnnotation
+			})
 			if len(inner) > 0 || key == "selector" {
 				s[prefix+key] = flowYAML(inner)
 			}

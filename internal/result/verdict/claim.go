@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 )
 
 // Includes reports whether the implementation claims requirement q, directly or through a wider profile.
@@ -28,9 +29,9 @@ func (c *Claim) Implies(q *spec.Requirement) bool {
 }
 
 // Waives reports whether requirement q may stay untested. Its feature must be optional and claimed only through a wider profile (see
-// Implies), and q must not belong to any of the requirement groups that a run's summary lists (spec.Behavior).
+// Implies), and q must not belong to any of the requirement groups that a run's summary lists (sixbehaviors.Behavior).
 func (c *Claim) Waives(q *spec.Requirement) bool {
-	return c.Implies(q) && spec.IsOptional(q.Feature) && spec.BehaviorOf(q.ID) == ""
+	return c.Implies(q) && spec.IsOptional(q.Feature) && sixbehaviors.Of(q.ID) == ""
 }
 
 // ListsFeature reports whether a feature is claimed directly, and not only through a wider profile.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 )
 
 // Decide returns every verdict of a run, and its exit code. The order of the records does not matter.
@@ -140,10 +141,10 @@ func (g *Group) withdrawPass() {
 	}
 }
 
-// decideBehaviors decides each requirement group (spec.Behavior). It reports whether all their essential (DefinedBy) requirements have a conclusive result.
+// decideBehaviors decides each requirement group (sixbehaviors.Behavior). It reports whether all their essential (DefinedBy) requirements have a conclusive result.
 func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 	all = true
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		decided, excused := 0, 0
 		for _, r := range v.Requirements {
 			if slices.Contains(b.DefinedBy, r.ID) && r.passedOrFailed() {
@@ -233,7 +234,7 @@ func (v *Verdicts) downgradeIncompleteRun(records []Record, policy Policy) {
 func (v *Verdicts) undecidedIn(p *Part, records []Record) (open []spec.ID) {
 	for _, g := range v.Behaviors {
 		if g.Name == p.Behavior && g.Verdict == NotTested {
-			return spec.BehaviorNamed(g.Name).DefinedBy
+			return sixbehaviors.Named(g.Name).DefinedBy
 		}
 	}
 	for _, r := range v.Requirements {

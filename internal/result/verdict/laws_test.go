@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
@@ -19,12 +20,12 @@ type randomRun struct {
 
 func (r *randomRun) decide() *Verdicts { return Decide(r.records, r.claim, Policy{}, spec.Default()) }
 
-// randomOutcome picks one of the run's outcomes. Half of the time, it picks only among the requirements in some spec.Behavior's DefinedBy list.
+// randomOutcome picks one of the run's outcomes. Half of the time, it picks only among the requirements in some sixbehaviors.Behavior's DefinedBy list.
 func (r *randomRun) randomOutcome() (*Record, *Outcome) {
 	for defining := r.IntN(2) == 0; ; {
 		record := &r.records[r.IntN(len(r.records))]
 		o := &record.Outcomes[r.IntN(len(record.Outcomes))]
-		if !defining || slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, o.Requirement) }) {
+		if !defining || slices.ContainsFunc(sixbehaviors.All(), func(b sixbehaviors.Behavior) bool { return slices.Contains(b.DefinedBy, o.Requirement) }) {
 			return record, o
 		}
 	}
@@ -154,8 +155,8 @@ func (r *randomRun) setAllOutcomes(id spec.ID, state State, outOfScope bool) {
 
 func TestABehaviorPassesOnlyIfItsDefinitionWasDecided(t *testing.T) {
 	forRandomRuns(t, func(t *testing.T, r *randomRun) {
-		i := r.IntN(len(spec.Behaviors()))
-		defining := spec.Behaviors()[i].DefinedBy
+		i := r.IntN(len(sixbehaviors.All()))
+		defining := sixbehaviors.All()[i].DefinedBy
 		for n, k := range r.Perm(len(defining)) {
 			r.setAllOutcomes(defining[k], []State{Inapplicable, LeftOut}[r.IntN(2)], true)
 			v := r.decide()

@@ -81,7 +81,7 @@ func (r *Requirement) passedOrFailed() bool {
 	return r.Verdict == Passed || r.Verdict == Excused || r.Broken
 }
 
-// Group is the verdict on a set of requirements: a spec.Behavior or a profile.
+// Group is the verdict on a set of requirements: a sixbehaviors.Behavior or a profile.
 type Group struct {
 	Name    string
 	Verdict Verdict

@@ -140,11 +140,10 @@ func (b *Bundle) rewriteFiles(dir string, r *report.Report, skip map[string]stri
 // publicText returns what a bundle says whatever cluster it is from: the catalogue, the names of checks, and what the submitter publishes on purpose.
 func publicText(r *report.Report) string {
 	var text strings.Builder
-	for _, files := range []fs.FS{fixtures.Spec, fixtures.Expectations} {
-		names, _ := fs.Glob(files, "*/*") // the pattern is valid
+	for _, pattern := range []string{"spec/*", "words/*"} {
+		names, _ := fs.Glob(fixtures.Files, pattern) // the pattern is valid
 		for _, name := range names {
-			data, _ := fs.ReadFile(files, name) // the file is embedded
-			text.Write(data)
+			text.Write(fixtures.Read(name))
 		}
 	}
 	for i := range r.Checks {

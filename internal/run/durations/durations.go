@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
@@ -58,7 +58,7 @@ type Item struct {
 	Time time.Duration
 	// Alone is the expected time from the item's start to its end.
 	Alone time.Duration
-	// First marks a check to run early: it tests a defining requirement of a spec.Behavior, and needs no extra API server with a large range to fill.
+	// First marks a check to run early: it tests a defining requirement of a sixbehaviors.Behavior, and needs no extra API server with a large range to fill.
 	First bool
 	// Serial means that no other check runs at the same time.
 	Serial bool
@@ -89,7 +89,7 @@ func (i Item) Cost() time.Duration {
 func Items(s runner.Selection) (items []Item) {
 	own := strings.Join(s.ServiceCIDRs, "")
 	for d, cidr := range s.Each() {
-		defines := slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
+		defines := slices.ContainsFunc(sixbehaviors.All(), func(b sixbehaviors.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
 		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != check.OtherServer || cidr == smallestBandedCIDR)}
 		item.Serial = d.SerialOn(cidr, own)
 		if d.SharingOn(cidr, own) == check.OtherServer {

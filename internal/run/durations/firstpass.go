@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -59,7 +59,7 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 })
 
 // scoreChecks maps each check's name to a score, which grows with the number of injected bugs (faults) for which catches.tsv lists that check.
-// Scores add up to 1 within each spec.Behavior (a group of requirements), so that a behavior gains no weight from having more faults.
+// Scores add up to 1 within each sixbehaviors.Behavior (a group of requirements), so that a behavior gains no weight from having more faults.
 func scoreChecks(items []Item) map[string]float64 {
 	caught := map[[2]string]float64{}
 	for key, entry := range catches.Stored() {
@@ -73,7 +73,7 @@ func scoreChecks(items []Item) map[string]float64 {
 		id := checkid.Of(i.Name)
 		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
 		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
-			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(baseScoreBonus, firstGeneratedCheckBonus*float64(boolToInt(i.IsFirstSlice())))
+			behaviors[i.Name], worth[i.Name] = sixbehaviors.Of(i.CanFail()[k]), n+max(baseScoreBonus, firstGeneratedCheckBonus*float64(boolToInt(i.IsFirstSlice())))
 			totals[behaviors[i.Name]] += worth[i.Name]
 		}
 	}

@@ -1,4 +1,4 @@
-// Package milestones prints a line in a run's log for each spec.Behavior (a group of requirements), when it first fails or when all its checks have
+// Package milestones prints a line in a run's log for each sixbehaviors.Behavior (a group of requirements), when it first fails or when all its checks have
 // ended. It also prints the status of every behavior once the checks of durations.FirstPass have ended.
 package milestones
 
@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/run/durations"
@@ -40,7 +41,7 @@ type Log struct {
 }
 
 type behaviorProgress struct {
-	spec.Behavior
+	sixbehaviors.Behavior
 	pendingRuns          map[string]int  // number of unfinished runs of each check, keyed by Item.Key; several clusters may run one check
 	isDefiningCheck      map[string]bool // keyed by Item.Key; the behavior counts as tested only if a check of its DefinedBy requirements runs
 	definingCheckRan     bool
@@ -61,7 +62,7 @@ func New(clusters ...[]durations.Item) (l Log) {
 	if !slices.ContainsFunc(items, func(i durations.Item) bool { return !slices.Contains(durations.FirstPass(), i.Name) }) {
 		clear(l.pendingFirstPass)
 	}
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		pending, defining := map[string]int{}, map[string]bool{}
 		for _, item := range items {
 			if slices.ContainsFunc(item.Requirements, b.Includes) {

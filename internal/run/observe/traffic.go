@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 var withTypeNodePort = check.OfType(corev1.ServiceTypeNodePort)
@@ -150,7 +151,7 @@ func observeLoadBalancers(ctx context.Context, s *fixture) {
 	for _, in := range svc.Status.LoadBalancer.Ingress {
 		check.Record(ifElse(in.IP == "", ingressHostnameEvidence, ingressIPEvidence), "%s", cmp.Or(in.IP, in.Hostname))
 	}
-	if slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
+	if slices.Contains(svc.Finalizers, testobjects.BalancerCleanup) {
 		recordDeclaration(spec.LoadBalancers, "service-controller")
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
@@ -92,7 +93,7 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	var err error
-	if c, ok := t.Candidate.(candidate.Accountable); ok && runID != "" {
+	if c, ok := t.Candidate.(contract.Accountable); ok && runID != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), leakCheckTimeout)
 		defer cancel()
 		var r candidate.Residue

@@ -26,9 +26,9 @@ import (
 // Cluster checks that a run has the permissions it needs on c, and that admission control accepts its objects. If the run sends traffic,
 // Cluster also starts a test pod on each node and calls it, which tests pod admission, the image and the firewall. Closing c deletes the pods.
 func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
-	role, file := fixtures.RBAC, "fixtures/rbac.yaml"
+	role, file := fixtures.Read("rbac.yaml"), "fixtures/rbac.yaml"
 	if c.Describe().Disposable {
-		role, file = slices.Concat(role, []byte("\n---\n"), fixtures.DisposableRBAC), file+" and rbac-disposable.yaml"
+		role, file = slices.Concat(role, []byte("\n---\n"), fixtures.Read("rbac-disposable.yaml")), file+" and rbac-disposable.yaml"
 	}
 	findings := []Finding{checkPermissions(ctx, c.Client(), role, file)}
 	if Err(findings) == nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 )
 
 // ServiceCIDR returns the comma-separated Service CIDRs of the one kind cluster that a quick run creates.
@@ -21,7 +22,7 @@ func Checks() (names []string) {
 	return names
 }
 
-// isQuickCheck reports whether --quick runs d. It runs the fast apischema checks, and the checks of a spec.Behavior (a requirement
+// isQuickCheck reports whether --quick runs d. It runs the fast apischema checks, and the checks of a sixbehaviors.Behavior (a requirement
 // group in the summary) that need no node of their own. A check that only adds cases to requirements that other checks test
 // (Deepened) is included only if its main requirement belongs to a behavior, and it needs no extra node or API server.
 func isQuickCheck(d *check.Declaration) bool {
@@ -32,5 +33,5 @@ func isQuickCheck(d *check.Declaration) bool {
 	return d.Suite == string(spec.APISchema) || slices.ContainsFunc(d.Requirements, OfBehavior) && d.OwnNodes() == 0
 }
 
-// OfBehavior reports whether a requirement belongs to one of spec.Behaviors, the groups of requirements that a run's summary lists.
-func OfBehavior(id spec.ID) bool { return spec.BehaviorOf(id) != "" }
+// OfBehavior reports whether a requirement belongs to one of sixbehaviors.All, the groups of requirements that a run's summary lists.
+func OfBehavior(id spec.ID) bool { return sixbehaviors.Of(id) != "" }

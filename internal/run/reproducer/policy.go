@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Policy holds the settings that the original run needed to pass its cluster's admission control, so that the script can use them too. The recorded
@@ -42,7 +43,7 @@ func mergeLabels(base, top map[string]string) map[string]string {
 func (w *scriptWriter) writeCreateNamespace(v *variable, traffic bool) {
 	var own map[string]string
 	if traffic {
-		own = map[string]string{candidate.PodSecurityLabel: "privileged"}
+		own = map[string]string{testobjects.PodSecurityLabel: "privileged"}
 	}
 	command, labels := `create_namespace "$`+w.variableName(v)+`"`, mergeLabels(own, w.policy.NamespaceLabels)
 	switch annotations := w.policy.NamespaceAnnotations; {
@@ -65,7 +66,7 @@ func (w *scriptWriter) writePodSettings() {
 	}
 	w.writeLine("NODE_SELECTOR=${NODE_SELECTOR-%s} TOLERATIONS=${TOLERATIONS-%s}", shellQuote(p.NodeSelector), shellQuote(strings.Join(p.Tolerations, " ")))
 	w.writeLine("pod_labels=%s pod_resources=%s", quoteJSON(mergeLabels(nil, p.ObjectLabels)), quoteJSON(p.Resources))
-	if p.NamespaceLabels[candidate.PodSecurityLabel] == "restricted" {
+	if p.NamespaceLabels[testobjects.PodSecurityLabel] == "restricted" {
 		w.writeLine("restrict_pods")
 	}
 	w.writeLine("copy_pull_secret")

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 const (
@@ -120,7 +121,7 @@ func TestScriptsFollowThePolicyOfTheRun(t *testing.T) {
 	}
 	p.policy = Policy{
 		Metadata: candidate.Metadata{
-			NamespaceLabels: map[string]string{candidate.PodSecurityLabel: "restricted"}, NamespaceAnnotations: map[string]string{"owner": "it's $HOME"},
+			NamespaceLabels: map[string]string{testobjects.PodSecurityLabel: "restricted"}, NamespaceAnnotations: map[string]string{"owner": "it's $HOME"},
 			ObjectLabels: map[string]string{"app": "required", "team": "net"},
 		},
 		NodeSelector: "pool in (a, b)", Tolerations: []string{"a=b", "c:NoExecute"}, Image: "mirror.example/busybox",

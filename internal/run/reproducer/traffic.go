@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -80,7 +80,7 @@ func (p *plan) chooseProbe(s *step) {
 // addressExistsInScript reports whether the recorded address exists when the script runs, because a variable holds it or a request assigns it to a Service.
 func (p *plan) addressExistsInScript(a netip.Addr) bool {
 	inCluster := slices.ContainsFunc(p.cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(a) })
-	return p.variableByValue[a.String()] != nil || p.isLiteral[a.String()] && (inCluster || candidate.IsExternal(a))
+	return p.variableByValue[a.String()] != nil || p.isLiteral[a.String()] && (inCluster || contract.IsExternal(a))
 }
 
 func isPodResponse(outcome string) bool { return strings.Contains(outcome, ":") }

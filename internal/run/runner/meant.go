@@ -9,6 +9,7 @@ import (
 	"github.com/agnivade/levenshtein"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 )
 
 // meant returns a " (did you mean ...?)" hint for a misspelled behavior name or requirement ID, or "" if no known name is similar.
@@ -25,7 +26,7 @@ func meant(id string) string {
 		distance int
 	}
 	var found []suggestion
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		if d := levenshtein.ComputeDistance(id, b.Name); d <= 3 {
 			found = append(found, suggestion{b.Name, d})
 		}

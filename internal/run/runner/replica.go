@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
@@ -138,7 +139,7 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 		Selection: config.Selection, RunID: config.RunID, Version: config.Version, Seed: config.Seed,
 		Candidate: candidateWithDescription{replica, config.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
 	}, newTicketTaker(os.Stdin))
-	if accountable, ok := replica.(candidate.Accountable); ok {
+	if accountable, ok := replica.(contract.Accountable); ok {
 		leaked, err := accountable.CloseAndAccount(ctx, config.RunID)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "worker: cleaning up:", err)

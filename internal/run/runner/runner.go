@@ -25,6 +25,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
@@ -205,7 +206,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		matches := spec.Glob(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
 			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return matches(d.Name) })
-		if !known && spec.BehaviorNamed(f) == nil {
+		if !known && sixbehaviors.Named(f) == nil {
 			problems = append(problems, fmt.Errorf("no requirement and no check matches %q%s; `conformance list` shows them", f, meant(f)))
 		}
 	}
@@ -247,7 +248,7 @@ func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bo
 		if checkid.JUnitName(d.Name) == p {
 			return true // its name in JUnit, which it keeps when it moves to another requirement
 		}
-		if b := spec.BehaviorNamed(p); b != nil {
+		if b := sixbehaviors.Named(p); b != nil {
 			return slices.ContainsFunc(requirements, b.Includes)
 		}
 		matches := spec.Glob(p)

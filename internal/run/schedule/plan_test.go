@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -75,7 +76,7 @@ func TestTheFirstClusterAnswersForEveryBehaviorFirst(t *testing.T) {
 	if strings.Count(printed, "first pass finished") != 1 {
 		t.Errorf("after its first pass, the run printed %q", printed)
 	}
-	for _, b := range spec.Behaviors() {
+	for _, b := range sixbehaviors.All() {
 		for _, id := range b.DefinedBy {
 			if !slices.ContainsFunc(first.Items, func(i durations.Item) bool { return i.First && slices.Contains(i.Requirements, id) }) {
 				t.Errorf("no first check tests %s of %s", id, b.Name)

@@ -96,7 +96,7 @@ func RecordedRanges() []netip.Prefix {
 
 // Recorded returns the built-in cases.
 func Recorded() ([]Case, error) {
-	folder, err := fs.Sub(fixtures.Differential, "differential")
+	folder, err := fs.Sub(fixtures.Files, "differential")
 	if err != nil {
 		return nil, err
 	}

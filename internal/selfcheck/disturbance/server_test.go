@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func TestAControllerCanRemoveItsFinalizerFromAServiceThatWasStoredInvalid(t *testing.T) {
@@ -27,7 +27,7 @@ func TestAControllerCanRemoveItsFinalizerFromAServiceThatWasStoredInvalid(t *tes
 		ObjectMeta: metav1.ObjectMeta{Name: "a"}, Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: "example.org"},
 	}, metav1.CreateOptions{})
 	must(err)
-	must(candidate.ReleaseService(ctx, services, svc))
+	must(testobjects.ReleaseService(ctx, services, svc))
 	svc, err = services.Get(ctx, svc.Name, metav1.GetOptions{})
 	must(err)
 	if !slices.Contains(svc.Finalizers, Finalizer) {

@@ -43,7 +43,7 @@ type Spec struct {
 // Load reads the embedded mapping.
 func Load() (*Mapping, error) {
 	var m Mapping
-	if err := yamlfile.Unmarshal(mappingFile, fixtures.E2E, &m); err != nil {
+	if err := yamlfile.Unmarshal(mappingFile, fixtures.Read("e2e.yaml"), &m); err != nil {
 		return nil, err
 	}
 	return &m, nil

@@ -4,33 +4,33 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 )
 
-// classSection describes the page section of one spec.BugClass. column and cell give the heading and content of its table's last column.
+// classSection describes the page section of one realbugs.BugClass. column and cell give the heading and content of its table's last column.
 type classSection struct {
-	name           spec.BugClass
+	name           realbugs.BugClass
 	title, meaning string
 	column         string
-	cell           func(*spec.RealBug) string
+	cell           func(*realbugs.RealBug) string
 }
 
 var classSections = []classSection{
-	{spec.BugReproduced, "Reproduced on the affected release", "A check failed on a real component that has the bug.",
-		"Evidence", func(b *spec.RealBug) string { return fmt.Sprintf("[`%s`](../../%[1]s)", b.Evidence) }},
-	{spec.BugSameTrigger, "Same trigger on a fault", "A check makes the bug's trigger, and catches a fault that behaves like the bug.",
-		"Fault", func(b *spec.RealBug) string { return "`" + b.Fault + "`" }},
-	{spec.BugRelated, "Related only", "Checks test the behavior, but the fault is coarser or different, or the trigger is unconfirmed. The real bug may pass.",
+	{realbugs.BugReproduced, "Reproduced on the affected release", "A check failed on a real component that has the bug.",
+		"Evidence", func(b *realbugs.RealBug) string { return fmt.Sprintf("[`%s`](../../%[1]s)", b.Evidence) }},
+	{realbugs.BugSameTrigger, "Same trigger on a fault", "A check makes the bug's trigger, and catches a fault that behaves like the bug.",
+		"Fault", func(b *realbugs.RealBug) string { return "`" + b.Fault + "`" }},
+	{realbugs.BugRelated, "Related only", "Checks test the behavior, but the fault is coarser or different, or the trigger is unconfirmed. The real bug may pass.",
 		"Reason", noteCell},
-	{spec.BugNotCovered, "Not covered", "The trigger is known, and no check or fault has it.", "Reason", noteCell},
-	{spec.BugDuplicate, "Duplicate", "Another entry reports the same bug.",
-		"Duplicate of", func(b *spec.RealBug) string { return issueLink(&spec.RealBug{Issue: b.DuplicateOf}) }},
-	{spec.BugNotAServiceBug, "Not a Service bug", "The report describes no defect in a Service implementation.", "Reason", noteCell},
+	{realbugs.BugNotCovered, "Not covered", "The trigger is known, and no check or fault has it.", "Reason", noteCell},
+	{realbugs.BugDuplicate, "Duplicate", "Another entry reports the same bug.",
+		"Duplicate of", func(b *realbugs.RealBug) string { return issueLink(&realbugs.RealBug{Issue: b.DuplicateOf}) }},
+	{realbugs.BugNotAServiceBug, "Not a Service bug", "The report describes no defect in a Service implementation.", "Reason", noteCell},
 }
 
-func noteCell(b *spec.RealBug) string { return b.Note }
+func noteCell(b *realbugs.RealBug) string { return b.Note }
 
-func issueLink(b *spec.RealBug) string { return fmt.Sprintf("[%s](%s)", b.Issue, b.URL()) }
+func issueLink(b *realbugs.RealBug) string { return fmt.Sprintf("[%s](%s)", b.Issue, b.URL()) }
 
 const introductionFormat = `<!-- Generated from fixtures/realbugs.yaml by "make generate". Do not edit. -->
 
@@ -49,7 +49,7 @@ A summary is not enough for the second class, so some bugs that are listed as re
 `
 
 // Markdown returns the content of docs/contributing/public-bugs.md. It depends only on its argument, so no self-test has to run first.
-func Markdown(bugs []spec.RealBug) string {
+func Markdown(bugs []realbugs.RealBug) string {
 	var overview, tables strings.Builder
 	caught, distinct := 0, 0
 	for _, c := range classSections {
@@ -61,7 +61,7 @@ func Markdown(bugs []spec.RealBug) string {
 				continue
 			}
 			reports++
-			if b.Basis == spec.BasisSummary {
+			if b.Basis == realbugs.BasisSummary {
 				fromSummary++
 			}
 			fmt.Fprintf(&tables, "| %s | %s | %s | %s |\n", issueLink(b), b.About, b.Basis, c.cell(b))

@@ -8,17 +8,18 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 )
 
 // sampleBugs returns one valid entry of each class.
-func sampleBugs() []spec.RealBug {
-	bugs := []spec.RealBug{
-		{Issue: "a/b#0", Class: spec.BugReproduced, Basis: spec.BasisSummary, Fault: "f", Evidence: "reports/r.md"},
-		{Issue: "a/b#1", Class: spec.BugSameTrigger, Basis: spec.BasisReport, Fault: "f"},
-		{Issue: "a/b#2", Class: spec.BugRelated, Basis: spec.BasisSummary, Fault: "f"},
-		{Issue: "a/b#3", Class: spec.BugNotCovered, Basis: spec.BasisReport, Note: "No check does this."},
-		{Issue: "a/b#4", Class: spec.BugDuplicate, Basis: spec.BasisReport, DuplicateOf: "a/b#1"},
-		{Issue: "a/b#5", Class: spec.BugNotAServiceBug, Basis: spec.BasisReport, Note: "A question."},
+func sampleBugs() []realbugs.RealBug {
+	bugs := []realbugs.RealBug{
+		{Issue: "a/b#0", Class: realbugs.BugReproduced, Basis: realbugs.BasisSummary, Fault: "f", Evidence: "reports/r.md"},
+		{Issue: "a/b#1", Class: realbugs.BugSameTrigger, Basis: realbugs.BasisReport, Fault: "f"},
+		{Issue: "a/b#2", Class: realbugs.BugRelated, Basis: realbugs.BasisSummary, Fault: "f"},
+		{Issue: "a/b#3", Class: realbugs.BugNotCovered, Basis: realbugs.BasisReport, Note: "No check does this."},
+		{Issue: "a/b#4", Class: realbugs.BugDuplicate, Basis: realbugs.BasisReport, DuplicateOf: "a/b#1"},
+		{Issue: "a/b#5", Class: realbugs.BugNotAServiceBug, Basis: realbugs.BasisReport, Note: "A question."},
 	}
 	for i := range bugs {
 		bugs[i].About, bugs[i].Requirements = "It broke", []spec.ID{spec.ProxyHairpin}
@@ -48,22 +49,22 @@ func TestValidateRejectsUnsupportedClaims(t *testing.T) {
 	}
 	for _, c := range []struct {
 		want  string
-		spoil func(b []spec.RealBug)
+		spoil func(b []realbugs.RealBug)
 	}{
-		{"listed twice", func(b []spec.RealBug) { b[2].Issue = b[1].Issue }},
-		{"must have the form", func(b []spec.RealBug) { b[2].Issue = "2" }},
-		{"about and requirements", func(b []spec.RealBug) { b[2].About = "" }},
-		{"unknown class", func(b []spec.RealBug) { b[2].Class = "" }},
-		{"basis must be", func(b []spec.RealBug) { b[2].Basis = "" }},
-		{"evidence must be set", func(b []spec.RealBug) { b[0].Evidence = "" }},
-		{"duplicateOf must be set", func(b []spec.RealBug) { b[1].DuplicateOf = b[0].Issue }},
-		{"but names a/b#9", func(b []spec.RealBug) { b[4].DuplicateOf = "a/b#9" }},
-		{"but names a/b#4", func(b []spec.RealBug) { b[4].DuplicateOf = b[4].Issue }},
-		{"a summary cannot establish", func(b []spec.RealBug) { b[1].Basis = spec.BasisSummary }},
-		{"must name its fault", func(b []spec.RealBug) { b[1].Fault = "" }},
-		{"needs a note", func(b []spec.RealBug) { b[3].Note = "" }},
-		{"unknown requirement", func(b []spec.RealBug) { b[3].Requirements = []spec.ID{"nothing"} }},
-		{"has no check", func(b []spec.RealBug) { b[1].Requirements = []spec.ID{"api-strategic-merge-other-protocol"} }},
+		{"listed twice", func(b []realbugs.RealBug) { b[2].Issue = b[1].Issue }},
+		{"must have the form", func(b []realbugs.RealBug) { b[2].Issue = "2" }},
+		{"about and requirements", func(b []realbugs.RealBug) { b[2].About = "" }},
+		{"unknown class", func(b []realbugs.RealBug) { b[2].Class = "" }},
+		{"basis must be", func(b []realbugs.RealBug) { b[2].Basis = "" }},
+		{"evidence must be set", func(b []realbugs.RealBug) { b[0].Evidence = "" }},
+		{"duplicateOf must be set", func(b []realbugs.RealBug) { b[1].DuplicateOf = b[0].Issue }},
+		{"but names a/b#9", func(b []realbugs.RealBug) { b[4].DuplicateOf = "a/b#9" }},
+		{"but names a/b#4", func(b []realbugs.RealBug) { b[4].DuplicateOf = b[4].Issue }},
+		{"a summary cannot establish", func(b []realbugs.RealBug) { b[1].Basis = realbugs.BasisSummary }},
+		{"must name its fault", func(b []realbugs.RealBug) { b[1].Fault = "" }},
+		{"needs a note", func(b []realbugs.RealBug) { b[3].Note = "" }},
+		{"unknown requirement", func(b []realbugs.RealBug) { b[3].Requirements = []spec.ID{"nothing"} }},
+		{"has no check", func(b []realbugs.RealBug) { b[1].Requirements = []spec.ID{"api-strategic-merge-other-protocol"} }},
 	} {
 		bugs := sampleBugs()
 		c.spoil(bugs)
@@ -74,10 +75,10 @@ func TestValidateRejectsUnsupportedClaims(t *testing.T) {
 }
 
 func TestTheListIsValidAndItsEvidenceNamesABrokenRequirement(t *testing.T) {
-	if err := Validate(spec.AllRealBugs()); err != nil {
+	if err := Validate(realbugs.All()); err != nil {
 		t.Error(err)
 	}
-	for _, b := range spec.AllRealBugs() {
+	for _, b := range realbugs.All() {
 		if b.Evidence == "" {
 			continue
 		}

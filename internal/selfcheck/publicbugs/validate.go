@@ -8,13 +8,14 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 )
 
 var issuePattern = regexp.MustCompile(`^[A-Za-z0-9-]+/[a-z0-9-]+#[0-9]+$`)
 
 // Validate returns an error for each entry that is incomplete, or that lacks what its class requires.
-func Validate(bugs []spec.RealBug) error {
-	classOf := map[string]spec.BugClass{}
+func Validate(bugs []realbugs.RealBug) error {
+	classOf := map[string]realbugs.BugClass{}
 	var problems []error
 	for _, b := range bugs {
 		if _, twice := classOf[b.Issue]; twice {
@@ -30,7 +31,7 @@ func Validate(bugs []spec.RealBug) error {
 	return errors.Join(problems...)
 }
 
-func validate(b *spec.RealBug, classOf map[string]spec.BugClass) error {
+func validate(b *realbugs.RealBug, classOf map[string]realbugs.BugClass) error {
 	original, listed := classOf[b.DuplicateOf]
 	switch {
 	case !issuePattern.MatchString(b.Issue):
@@ -39,19 +40,19 @@ func validate(b *spec.RealBug, classOf map[string]spec.BugClass) error {
 		return errors.New("about and requirements must be set")
 	case !slices.ContainsFunc(classSections, func(c classSection) bool { return c.name == b.Class }):
 		return fmt.Errorf("unknown class %q: use one from docs/contributing/public-bugs.md", b.Class)
-	case b.Basis != spec.BasisReport && b.Basis != spec.BasisSummary:
-		return fmt.Errorf("basis must be %s or %s", spec.BasisReport, spec.BasisSummary)
-	case (b.Class == spec.BugReproduced) != (b.Evidence != ""):
-		return fmt.Errorf("evidence must be set for class %s, and only for it", spec.BugReproduced)
-	case (b.Class == spec.BugDuplicate) != (b.DuplicateOf != ""):
-		return fmt.Errorf("duplicateOf must be set for class %s, and only for it", spec.BugDuplicate)
-	case b.Class == spec.BugDuplicate && (!listed || !original.Counted()):
+	case b.Basis != realbugs.BasisReport && b.Basis != realbugs.BasisSummary:
+		return fmt.Errorf("basis must be %s or %s", realbugs.BasisReport, realbugs.BasisSummary)
+	case (b.Class == realbugs.BugReproduced) != (b.Evidence != ""):
+		return fmt.Errorf("evidence must be set for class %s, and only for it", realbugs.BugReproduced)
+	case (b.Class == realbugs.BugDuplicate) != (b.DuplicateOf != ""):
+		return fmt.Errorf("duplicateOf must be set for class %s, and only for it", realbugs.BugDuplicate)
+	case b.Class == realbugs.BugDuplicate && (!listed || !original.Counted()):
 		return fmt.Errorf("duplicateOf must name a listed, distinct Service bug, but names %s", b.DuplicateOf)
-	case b.Class == spec.BugSameTrigger && b.Basis != spec.BasisReport:
-		return fmt.Errorf("a summary cannot establish class %s: read the upstream report, or use class %s", b.Class, spec.BugRelated)
+	case b.Class == realbugs.BugSameTrigger && b.Basis != realbugs.BasisReport:
+		return fmt.Errorf("a summary cannot establish class %s: read the upstream report, or use class %s", b.Class, realbugs.BugRelated)
 	case b.Class.Caught() && b.Fault == "":
 		return errors.New("a caught bug must name its fault")
-	case (b.Class == spec.BugNotCovered || b.Class == spec.BugNotAServiceBug) && b.Note == "":
+	case (b.Class == realbugs.BugNotCovered || b.Class == realbugs.BugNotAServiceBug) && b.Note == "":
 		return fmt.Errorf("class %s needs a note that gives the reason", b.Class)
 	}
 	for _, id := range b.Requirements {

@@ -57,7 +57,7 @@ func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string
 }
 
 // minExactBehaviorPercent is the percentage of injected faults for which the summary must show exactly the expected requirement
-// groups (spec.Behavior) as failed. It is below 100 because some bugs affect two groups.
+// groups (sixbehaviors.Behavior) as failed. It is below 100 because some bugs affect two groups.
 const minExactBehaviorPercent = 95
 
 // Summary returns a line for each part of the self-test, and reports whether all passed.

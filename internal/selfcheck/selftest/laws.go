@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -37,7 +38,7 @@ func Lenient(faults []*fault.Fault) []*fault.Fault {
 	return filter(faults, func(f *fault.Fault) bool { return !breaksMust(f) })
 }
 
-// Strict returns the faults that break a MUST requirement of some spec.Behavior, and that can be caught without --slow.
+// Strict returns the faults that break a MUST requirement of some sixbehaviors.Behavior, and that can be caught without --slow.
 func Strict(faults []*fault.Fault) []*fault.Fault {
 	return filter(faults, func(f *fault.Fault) bool { return !f.Slow && len(brokenBehaviors(f)) > 0 })
 }
@@ -49,10 +50,10 @@ func Shuffled[T any](all []T, seed uint64) []T {
 	return all
 }
 
-// brokenBehaviors returns the names of the requirement groups (spec.Behavior) in which fault f breaks a MUST.
+// brokenBehaviors returns the names of the requirement groups (sixbehaviors.Behavior) in which fault f breaks a MUST.
 func brokenBehaviors(f *fault.Fault) (rows []string) {
 	for _, id := range filter(f.Breaks, isMust) {
-		if row := spec.BehaviorOf(id); row != "" && !slices.Contains(rows, row) {
+		if row := sixbehaviors.Of(id); row != "" && !slices.Contains(rows, row) {
 			rows = append(rows, row)
 		}
 	}
@@ -103,7 +104,7 @@ func (s *session) testNonMustFault(ctx context.Context, f *fault.Fault) {
 // secondFaultsPerFault is how many second faults are added to a fault, one at a time, to test that excusing the first fault does not hide the second.
 const secondFaultsPerFault = 2
 
-// testMustFault runs --quick with fault f. Only the requirement groups (spec.Behavior) that f breaks may fail (law 4). The
+// testMustFault runs --quick with fault f. Only the requirement groups (sixbehaviors.Behavior) that f breaks may fail (law 4). The
 // expected-failures file (baseline) generated from that run must not hide a second fault (law 3).
 func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	j, checks := s.jobForFault(f), filterQuickChecks(s.checks)
@@ -134,12 +135,12 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// describeWrongBehaviorVerdicts lists the requirement groups (spec.Behavior) that fault f breaks but report r does not show as failed, and the reverse. Group A
+// describeWrongBehaviorVerdicts lists the requirement groups (sixbehaviors.Behavior) that fault f breaks but report r does not show as failed, and the reverse. Group A
 // may be shown as failed for a requirement of group B, because a report does that only if the failure needs A's feature.
 func describeWrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {
-		own := filter(b.Failed, func(id spec.ID) bool { return spec.BehaviorOf(id) == b.Name })
+		own := filter(b.Failed, func(id spec.ID) bool { return sixbehaviors.Of(id) == b.Name })
 		if breaks := slices.Contains(brokenBehaviors(f), b.Name); breaks && len(b.Failed) == 0 || !breaks && len(own) > 0 {
 			wrong = append(wrong, b.Name+" "+b.String())
 		}

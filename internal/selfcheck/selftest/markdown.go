@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -24,7 +24,7 @@ func Grid(table catches.Table) string {
 		fmt.Fprintf(&w, " %s |", s.Title)
 	}
 	fmt.Fprint(&w, "\n|---|", strings.Repeat("--:|", len(Setups())), "\n")
-	for _, b := range append(slices.Clone(spec.Behaviors()), spec.Behavior{Name: "all faults", Requirements: []string{"*"}}) {
+	for _, b := range append(slices.Clone(sixbehaviors.All()), sixbehaviors.Behavior{Name: "all faults", Requirements: []string{"*"}}) {
 		fmt.Fprintf(&w, "| %s |", strings.ReplaceAll(b.Name, "-", " "))
 		for _, s := range Setups() {
 			all := filter(fault.All(), func(f *fault.Fault) bool { return s.shouldCatch(f) && slices.ContainsFunc(f.Breaks, b.Includes) })

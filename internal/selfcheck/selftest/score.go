@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -47,9 +48,9 @@ func (s *session) testFaultIsCaught(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// describeMissedPublicBug returns a problem if f imitates a real bug that spec.AllRealBugs lists as caught, but no check fails that bug's requirements.
+// describeMissedPublicBug returns a problem if f imitates a real bug that realbugs.All lists as caught, but no check fails that bug's requirements.
 func (s *session) describeMissedPublicBug(f *fault.Fault, caught *check.Result) string {
-	for _, public := range spec.AllRealBugs() {
+	for _, public := range realbugs.All() {
 		if public.Fault != f.Name || !public.Class.Caught() || caught.Violates(public.Requirements...) {
 			continue
 		}

@@ -3,7 +3,7 @@
 //  1. A run with a fault that breaks a MUST exits 1.
 //  2. A run with a fault that breaks no MUST exits 0.
 //  3. A run with two faults and the baseline of the first exits 1, unless the second adds no failed case.
-//  4. The summary of a run shows as failed the behaviors (spec.Behavior) that its fault breaks or depends on, and no others.
+//  4. The summary of a run shows as failed the behaviors (sixbehaviors.Behavior) that its fault breaks or depends on, and no others.
 //  5. No check panics, whatever the faults.
 //
 // A complete self-test also requires that every check fails with some fault. Start at Run.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -76,10 +77,10 @@ func (s *Setup) runMetadata(what candidate.Description) (report.Run, error) {
 	}}, err
 }
 
-// shouldCatch reports whether f breaks a MUST that the setup claims. For --quick, f must also fail one of the requirement groups in spec.Behaviors.
+// shouldCatch reports whether f breaks a MUST that the setup claims. For --quick, f must also fail one of the requirement groups in sixbehaviors.All.
 func (s *Setup) shouldCatch(f *fault.Fault) bool {
 	failsBehavior := func(id spec.ID) bool {
-		return slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(id) || b.FailedByRefusal(id) })
+		return slices.ContainsFunc(sixbehaviors.All(), func(b sixbehaviors.Behavior) bool { return b.Includes(id) || b.FailedByRefusal(id) })
 	}
 	if s.Quick && !slices.ContainsFunc(f.Breaks, failsBehavior) {
 		return false

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
@@ -39,7 +40,7 @@ func (c *restrictedCluster) DataPlane(ctx context.Context, request candidate.Dat
 	if err != nil {
 		return nil, err
 	}
-	declared := min(cmp.Or(request.Backends, candidate.UsualBackends), candidate.MostBackends)
+	declared := min(cmp.Or(request.Backends, contract.UsualBackends), contract.MostBackends)
 	return &podCountingPlane{DataPlane: plane, cluster: c, backendLimit: declared, nodeByBackend: map[candidate.PodName]string{}, nodeByClient: map[candidate.PodName]string{}}, nil
 }
 
@@ -81,7 +82,7 @@ func (p *podCountingPlane) StartPod(ctx context.Context, as candidate.Pod) (cand
 
 func (p *podCountingPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	pod, err := p.DataPlane.LendPod(ctx, node, ports)
-	p.addPodWithinLimit(p.nodeByClient, pod, candidate.MostClients)
+	p.addPodWithinLimit(p.nodeByClient, pod, contract.MostClients)
 	return pod, err
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
@@ -60,7 +61,7 @@ func newSimulatedCheck(t *testing.T, c *cluster.Cluster, clusterIP string, affin
 	var err error
 	n.DataPlane, err = c.DataPlane(ctx, candidate.DataPlaneRequest{LendNamespace: true})
 	n.Expect(err).To(gomega.Succeed())
-	n.namespace = n.DataPlane.(candidate.NamespaceLender).LentNamespace()
+	n.namespace = n.DataPlane.(contract.NamespaceLender).LentNamespace()
 	node, labels, ports := n.Nodes()[0].Name, map[string]string{"app": "app"}, candidate.ReusablePorts()[:2]
 	n.client, err = n.LendPod(ctx, node, ports)
 	n.Expect(err).To(gomega.Succeed())

@@ -9,15 +9,15 @@ import (
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // DeleteServiceObjects deletes the Services, EndpointSlices and Endpoints in the namespaces of the given runs. It does
 // not rely on any controller.
 func DeleteServiceObjects(ctx context.Context, client apiclient.Interface, runIDs ...string) error {
 	core := client.CoreV1()
-	namespaces, err := core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + " in (" + strings.Join(runIDs, ",") + ")"})
+	namespaces, err := core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: testobjects.RunLabel + " in (" + strings.Join(runIDs, ",") + ")"})
 	if err != nil {
 		return fmt.Errorf("list the namespaces of the run: %w", err)
 	}

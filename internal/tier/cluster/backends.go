@@ -15,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/podpool"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // A pod is cheap to keep but slow to start. So a check can borrow a namespace together with the pods that earlier checks started there. The pods
@@ -23,7 +25,7 @@ import (
 // backends is the pool of reusable namespaces and of the idle backend pods in them.
 type backends struct {
 	namespaces namespacePool
-	pods       candidate.IdlePods[*pod] // keyed by "namespace/node"
+	pods       podpool.IdlePods[*pod] // keyed by "namespace/node"
 
 	podSlotsOnce sync.Once
 	podSlots     *semaphore.Weighted // limits the backend pods per node; see reserveBackends
@@ -154,14 +156,14 @@ func (p *pod) relabel(ctx context.Context, labels map[string]string) error {
 	if err != nil {
 		return err
 	}
-	return candidate.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.JSONPatchType, string(value))
+	return insist.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.JSONPatchType, string(value))
 }
 
 // deleteNamespaceAndPods deletes the pods in a namespace, and then the namespace, even if deleting the pods fails.
 func (c *Cluster) deleteNamespaceAndPods(ctx context.Context, name string) error {
 	zero := int64(0)
 	remove := func(what string, request func() error) error {
-		if err := candidate.Insist(ctx, func(bool) error { return request() }); err != nil && !apierrors.IsNotFound(err) {
+		if err := insist.Do(ctx, func(bool) error { return request() }); err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("delete %s: %w", what, err)
 		}
 		return nil

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // The canary is a Service with a fixed port, which shows that existing Services still work, and a port that keeps
@@ -59,7 +60,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 		return nil, err
 	}
 	services, target := c.client.CoreV1().Services(c.sharedPodNamespace()), intstr.FromInt32(canaryTargetPort)
-	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(name, "-", c.leases.Add(1)), Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
+	svc, err := insist.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(name, "-", c.leases.Add(1)), Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
 		Selector: selector, Ports: []corev1.ServicePort{{Name: "fixed", Port: canaryPort, TargetPort: target}, {Name: "changing", Port: canaryPort + 1, TargetPort: target}},
 	}})
 	if err != nil {
@@ -75,7 +76,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 			return len(outcomes) == 1 && len(outcomes[0]) == 1 && outcomes[0][0].Pod.Name == name, err
 		},
 		setChangingPort: func(ctx context.Context, port int32) error {
-			return candidate.Patch(ctx, services, svc.Name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
+			return insist.Patch(ctx, services, svc.Name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
 		},
 		replaceIfEvicted: func(ctx context.Context) (*Canary, error) {
 			c.detectLostNodesAndObjects(ctx)

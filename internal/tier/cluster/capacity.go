@@ -18,13 +18,15 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 const (
 	// sharedPodsPerNode counts the pods that stay on a node for the whole run: one that serves the agent binary, one in the host network, and the clients.
-	sharedPodsPerNode = 2 + candidate.MostClients
+	sharedPodsPerNode = 2 + contract.MostClients
 	// podsNeededPerNode is how many more pods each node must admit for every check to run.
-	podsNeededPerNode = sharedPodsPerNode + candidate.MostBackends
+	podsNeededPerNode = sharedPodsPerNode + contract.MostBackends
 	// unlimitedPodCapacity stands in for the capacity of nodes that publish no pod limit.
 	unlimitedPodCapacity = 1 << 10
 )
@@ -82,13 +84,13 @@ func (c *Cluster) maxBackendsPerNode() int {
 	if !c.options.Disposable {
 		room-- // reserve one pod for the canary Service's backend
 	}
-	return max(candidate.UsualBackends, room)
+	return max(contract.UsualBackends, room)
 }
 
 // reserveBackends waits until the nodes have capacity for n more backend pods. If n exceeds the total capacity, it reserves all of it.
 func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), err error) {
 	c.backends.podSlotsOnce.Do(func() { c.backends.podSlots = semaphore.NewWeighted(int64(c.maxBackendsPerNode())) })
-	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.maxBackendsPerNode()))
+	weight := int64(min(cmp.Or(n, contract.UsualBackends), c.maxBackendsPerNode()))
 	if err := c.backends.podSlots.Acquire(ctx, weight); err != nil {
 		return nil, fmt.Errorf("wait for room for test pods: %w", err)
 	}
@@ -106,7 +108,7 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 	if free := ptr.Deref(c.freePods, unlimitedPodCapacity); free < podsNeededPerNode {
 		all = append(all, fmt.Sprintf("a node has room for %d more pods, and some checks need %d; remove pods, or choose other nodes with --node-selector", free, podsNeededPerNode))
 	}
-	needed := map[corev1.ResourceName]int{corev1.ResourceServices: candidate.ServicesPerNamespace, "count/services": candidate.ServicesPerNamespace, corev1.ResourcePods: 2 * candidate.MostBackends}
+	needed := map[corev1.ResourceName]int{corev1.ResourceServices: contract.ServicesPerNamespace, "count/services": contract.ServicesPerNamespace, corev1.ResourcePods: 2 * contract.MostBackends}
 	if c.options.Disposable {
 		needed[corev1.ResourceServicesNodePorts] = c.nodePorts.Size()
 	}
@@ -115,7 +117,7 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 	for _, q := range quotas.Items {
 		for _, name := range slices.Sorted(maps.Keys(q.Spec.Hard)) {
 			if limit := q.Spec.Hard[name]; limit.Value() < int64(needed[name]) {
-				all = append(all, fmt.Sprintf("ResourceQuota %s limits %s to %s in each namespace, and some checks need %d; raise it for namespaces with the label %s", q.Name, name, &limit, needed[name], candidate.RunLabel))
+				all = append(all, fmt.Sprintf("ResourceQuota %s limits %s to %s in each namespace, and some checks need %d; raise it for namespaces with the label %s", q.Name, name, &limit, needed[name], testobjects.RunLabel))
 			}
 		}
 	}
@@ -125,7 +127,7 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 // removeSurplusBackends keeps as many idle pods per node as a typical check needs (UsualBackends), and deletes the rest to save CPU time.
 func (c *Cluster) removeSurplusBackends(ctx context.Context, namespace string) {
 	for _, n := range c.nodes {
-		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, candidate.UsualBackends) {
+		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, contract.UsualBackends) {
 			_ = p.remove(ctx) // if this fails, deleting the namespace removes the object
 		}
 	}

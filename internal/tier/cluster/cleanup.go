@@ -13,9 +13,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // NoRunLasts is a duration that no run reaches, so a test namespace older than that must be left over from a killed run.
@@ -51,7 +51,7 @@ func newClient(config *rest.Config) (apiclient.Interface, error) {
 // the minimum age of an object to delete; objects of a running test are deleted too if they reach that age. Cleanup waits until the namespaces are
 // gone or ctx ends. It returns the names of the deleted namespaces, and the error lists those that remain.
 func Cleanup(ctx context.Context, client apiclient.Interface, minAge time.Duration) (removed []string, err error) {
-	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 	if err != nil {
 		return nil, fmt.Errorf("list the test namespaces: %w", err)
 	}
@@ -81,7 +81,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, minAge time.Durati
 
 // RemoveRun deletes the objects of a run that could not clean up, without waiting. The error names what it could not delete.
 func RemoveRun(ctx context.Context, client apiclient.Interface, id string) error {
-	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "=" + id})
+	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: testobjects.RunLabel + "=" + id})
 	if err != nil {
 		return fmt.Errorf("list the namespaces of the run: %w", err)
 	}
@@ -153,7 +153,7 @@ func emptyNamespace(ctx context.Context, client apiclient.Interface, name string
 		return fmt.Errorf("list its Services: %w", err)
 	}
 	for _, s := range services.Items {
-		if err := candidate.ReleaseService(ctx, client.CoreV1().Services(name), &s); err != nil {
+		if err := testobjects.ReleaseService(ctx, client.CoreV1().Services(name), &s); err != nil {
 			return fmt.Errorf("remove the run's finalizers from its Service %s: %w", s.Name, err)
 		}
 	}
@@ -166,5 +166,5 @@ func (c *Cluster) isKeptForInspection(ctx context.Context, namespace string) boo
 		return false
 	}
 	ns, err := c.client.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{})
-	return err == nil && ns.DeletionTimestamp == nil && ns.Annotations[candidate.CheckAnnotation] != ""
+	return err == nil && ns.DeletionTimestamp == nil && ns.Annotations[testobjects.CheckAnnotation] != ""
 }

@@ -13,8 +13,8 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Cleanup must spare namespaces that belong to no run, and those that a run may still be using.
@@ -22,9 +22,9 @@ func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 	namespace := func(name string, age time.Duration, labels map[string]string) *corev1.Namespace {
 		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels, CreationTimestamp: metav1.NewTime(time.Now().Add(-age))}}
 	}
-	ofRun := map[string]string{candidate.RunLabel: "x"}
+	ofRun := map[string]string{testobjects.RunLabel: "x"}
 	for minAge, want := range map[time.Duration][]string{NoRunLasts: {"old"}, 0: {"old", "young"}} {
-		held := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "old", Name: "held", Finalizers: []string{candidate.HoldFinalizer, "service.k8s.aws/resources", candidate.BalancerCleanup}}}
+		held := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "old", Name: "held", Finalizers: []string{testobjects.HoldFinalizer, "service.k8s.aws/resources", testobjects.BalancerCleanup}}}
 		client := fake.NewClientset(held, namespace("old", 25*time.Hour, ofRun), namespace("young", time.Minute, ofRun), namespace("foreign", 240*time.Hour, nil))
 		removed, err := Cleanup(t.Context(), fromclientset.Of(client), minAge)
 		slices.Sort(removed)
@@ -36,7 +36,7 @@ func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 			t.Errorf("older than %s: %d namespaces are left, error %v", minAge, len(left.Items), err)
 		}
 		s, err := client.CoreV1().Services("old").Get(t.Context(), "held", metav1.GetOptions{})
-		if err != nil || !slices.Equal(s.Finalizers, []string{"service.k8s.aws/resources", candidate.BalancerCleanup}) {
+		if err != nil || !slices.Equal(s.Finalizers, []string{"service.k8s.aws/resources", testobjects.BalancerCleanup}) {
 			t.Errorf("older than %s: the finalizers are %v, error %v: those of checks keep the namespace from going, and without the other one a load balancer stays", minAge, s.Finalizers, err)
 		}
 	}
@@ -45,7 +45,7 @@ func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 // A namespace that is stuck must not be listed as removed, and the error must say why it is stuck.
 func TestCleanupSaysWhatIsLeft(t *testing.T) {
 	namespace := func(name string, conditions ...corev1.NamespaceCondition) *corev1.Namespace {
-		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: "x"}}, Status: corev1.NamespaceStatus{Conditions: conditions}}
+		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{testobjects.RunLabel: "x"}}, Status: corev1.NamespaceStatus{Conditions: conditions}}
 	}
 	client := fake.NewClientset(namespace("gone"), namespace("stuck",
 		corev1.NamespaceCondition{Type: corev1.NamespaceContentRemaining, Status: corev1.ConditionTrue, Message: "pods. has 1 resource instances"},

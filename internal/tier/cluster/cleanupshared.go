@@ -15,8 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // leftoverCleaner removes what test runs have created or changed outside their namespaces. A run that was not allowed to list a
@@ -29,7 +30,7 @@ type leftoverCleaner struct {
 }
 
 func (l leftoverCleaner) shouldDelete(object metav1.Object) bool {
-	run := object.GetLabels()[candidate.RunLabel]
+	run := object.GetLabels()[testobjects.RunLabel]
 	return run != "" && cmp.Or(l.run, run) == run && isOldEnough(object, l.minAge)
 }
 
@@ -62,13 +63,13 @@ func (l leftoverCleaner) removeLoadBalancerExclusions(ctx context.Context) error
 	if l.minAge > 0 { // a label has no timestamp to compare with the minimum age
 		return nil
 	}
-	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "," + corev1.LabelNodeExcludeBalancers})
+	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: testobjects.RunLabel + "," + corev1.LabelNodeExcludeBalancers})
 	if err != nil {
 		return ignoreNotFoundOrForbidden(err)
 	}
 	for i := range list.Items {
 		if node := &list.Items[i]; l.shouldDelete(node) {
-			err = errors.Join(err, candidate.Patch(ctx, l.client.CoreV1().Nodes(), node.Name, types.MergePatchType, candidate.NodeExclusion("")))
+			err = errors.Join(err, insist.Patch(ctx, l.client.CoreV1().Nodes(), node.Name, types.MergePatchType, testobjects.NodeExclusion("")))
 		}
 	}
 	return err
@@ -76,7 +77,7 @@ func (l leftoverCleaner) removeLoadBalancerExclusions(ctx context.Context) error
 
 func (l leftoverCleaner) removeIPAddresses(ctx context.Context) error {
 	addresses := l.client.NetworkingV1().IPAddresses()
-	list, err := addresses.List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	list, err := addresses.List(ctx, metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 	if err != nil {
 		return ignoreNotFoundOrForbidden(err)
 	}
@@ -88,7 +89,7 @@ func (l leftoverCleaner) removeIPAddresses(ctx context.Context) error {
 		}
 	}
 	if err := deleting.Wait(); err != nil {
-		return fmt.Errorf("delete the IPAddresses labeled %s: %w", candidate.RunLabel, err)
+		return fmt.Errorf("delete the IPAddresses labeled %s: %w", testobjects.RunLabel, err)
 	}
 	return nil
 }
@@ -106,8 +107,8 @@ func (l leftoverCleaner) removeServiceCIDRs(ctx context.Context) error {
 			switch cidr := &list.Items[i]; {
 			case l.shouldDelete(cidr):
 				gone, err = false, cidrs.Delete(ctx, cidr.Name, metav1.DeleteOptions{})
-			case l.minAge == 0 && slices.Contains(cidr.Finalizers, candidate.HoldFinalizer):
-				cidr.Finalizers = slices.DeleteFunc(cidr.Finalizers, func(f string) bool { return f == candidate.HoldFinalizer })
+			case l.minAge == 0 && slices.Contains(cidr.Finalizers, testobjects.HoldFinalizer):
+				cidr.Finalizers = slices.DeleteFunc(cidr.Finalizers, func(f string) bool { return f == testobjects.HoldFinalizer })
 				_, err = cidrs.Update(ctx, cidr, metav1.UpdateOptions{})
 			}
 			if ignoreNotFound(err) != nil {
@@ -117,7 +118,7 @@ func (l leftoverCleaner) removeServiceCIDRs(ctx context.Context) error {
 		return gone || l.run != "", nil // do not wait for the deletion when cleaning up a single interrupted run
 	})
 	if err != nil {
-		return fmt.Errorf("delete the ServiceCIDRs labeled %s, which stay while a Service has one of their addresses: %w", candidate.RunLabel, err)
+		return fmt.Errorf("delete the ServiceCIDRs labeled %s, which stay while a Service has one of their addresses: %w", testobjects.RunLabel, err)
 	}
 	return nil
 }

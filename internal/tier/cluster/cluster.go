@@ -30,6 +30,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
@@ -152,7 +154,7 @@ type Cluster struct {
 	loadBalancers     *semaphore.Weighted
 	hostPort          atomic.Int64   // counts the ports of agents in host networks
 	controlPorts      spec.PortRange // those that were tried for them, if any
-	external          candidate.ExternalAddresses
+	external          contract.ExternalAddresses
 	offersExternalIPs bool
 	direct            directClient
 	hosts             hosts
@@ -322,7 +324,7 @@ func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, err
 		return nil, err
 	}
 	name := configuration.ModeOf(kubeProxyVersion(running))
-	mode := candidate.ProxyModeCapability(name)
+	mode := kubeproxy.ModeCapability(name)
 	if mode == "" {
 		return nil, nil
 	}
@@ -399,7 +401,7 @@ func (c *Cluster) lease(ctx context.Context, request candidate.Request) (candida
 	case c.options.Servers != nil:
 		return c.options.Servers.ControlPlane(ctx, request)
 	case c.options.SetupErrors[spec.ChosenServiceCIDR] != "":
-		return nil, &candidate.SetupError{Err: errors.New(c.options.SetupErrors[spec.ChosenServiceCIDR])}
+		return nil, &contract.SetupError{Err: errors.New(c.options.SetupErrors[spec.ChosenServiceCIDR])}
 	case request.OwnServer:
 		return nil, candidate.UnavailableHere("--tier lab or kind", "checks cannot stop or start this API server")
 	case !ranges && len(request.ServiceCIDRs) > 0:
@@ -425,7 +427,7 @@ type controlPlane struct {
 	spoiled    atomic.Bool // it may have left something behind that affects a later lease
 }
 
-// LentNamespace implements candidate.NamespaceLender.
+// LentNamespace implements contract.NamespaceLender.
 func (cp *controlPlane) LentNamespace() string { return cp.namespace }
 
 func (cp *controlPlane) Access() candidate.Access {

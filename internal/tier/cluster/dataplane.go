@@ -16,8 +16,11 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/tier/podpool"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // nodesForAllChecks is how many nodes it takes to run every traffic check: two with different endpoints, and one without any.
@@ -46,7 +49,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		return nil, candidate.UnavailableHere("a dual-stack cluster, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112", "the cluster is single-stack")
 	}
 	if why := c.options.SetupErrors[spec.OwnNodes]; why != "" && request.OwnNodes > 0 {
-		return nil, &candidate.SetupError{Err: errors.New(why)}
+		return nil, &contract.SetupError{Err: errors.New(why)}
 	}
 	if err := c.awaitServer(ctx); err != nil {
 		return nil, err
@@ -98,7 +101,7 @@ type dataPlane struct {
 	leaseID        string
 	nodes          []candidate.Node
 	externalIPs    []netip.Addr
-	pods           candidate.LeasedPods[*pod]
+	pods           podpool.LeasedPods[*pod]
 	clientCounts   clientPodCounter
 	stoppedProxies stoppedProxies
 	localProber    traffic.Prober   // sends from this machine
@@ -205,7 +208,7 @@ func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, er
 	if err != nil {
 		return "", err
 	}
-	s := candidate.ServiceAt(services.Items, to)
+	s := contract.ServiceAt(services.Items, to)
 	if s == nil {
 		return fmt.Sprintf("no Service has %s", to), nil
 	}
@@ -245,7 +248,7 @@ func (d *dataPlane) Release() {
 	defer cancel()
 	_ = d.StartControllers(starting) // best effort: controllers are stopped only on disposable clusters
 	pods, _ := d.pods.Release()
-	ctx, cancel := context.WithTimeout(context.Background(), candidate.InsistTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), insist.Timeout)
 	defer cancel()
 	var cleanup sync.WaitGroup
 	cleanup.Go(func() { d.reservedNodes.reset(ctx) })

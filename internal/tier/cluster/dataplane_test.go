@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // fakePodProxy imitates the API server's pod proxy and the agents behind it. It returns a client and the request counts by pod name.
@@ -147,7 +148,7 @@ func TestPodsAreRestricted(t *testing.T) {
 		*container.AllowPrivilegeEscalation || len(container.Capabilities.Drop) != 1 || container.Capabilities.Drop[0] != "ALL" || len(o.Spec.Volumes) != 0 {
 		t.Errorf("the pod asks for more than the restricted standard allows: %+v %+v", o.Spec.SecurityContext, container)
 	}
-	if o.Labels["app"] != "x" || o.Labels[candidate.RunLabel] != "run" || *o.Spec.AutomountServiceAccountToken {
+	if o.Labels["app"] != "x" || o.Labels[testobjects.RunLabel] != "run" || *o.Spec.AutomountServiceAccountToken {
 		t.Errorf("labels %v, token of the service account %t", o.Labels, *o.Spec.AutomountServiceAccountToken)
 	}
 }

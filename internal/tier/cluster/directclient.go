@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
@@ -68,7 +69,7 @@ func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
 		}
 	}
 	return slices.ContainsFunc(own, func(p netip.Prefix) bool {
-		return candidate.IsExternal(p.Addr()) || p.Contains(candidate.Witness(p.Addr().Is6()))
+		return contract.IsExternal(p.Addr()) || p.Contains(contract.Witness(p.Addr().Is6()))
 	})
 }
 
@@ -117,7 +118,7 @@ func (c *Cluster) verifyNodePortsReachable(ctx context.Context, prober *traffic.
 		return fmt.Errorf("node %s lacks an InternalIP that another machine could reach", node.Name)
 	}
 	for _, a := range addresses {
-		each, err := c.sendFromExternalClient(ctx, prober, c.runID, candidate.NodePortControls(candidate.Client{Gateway: node.Name}, a, c.nodePorts.Last, directProbeTimeout)...)
+		each, err := c.sendFromExternalClient(ctx, prober, c.runID, contract.NodePortControls(candidate.Client{Gateway: node.Name}, a, c.nodePorts.Last, directProbeTimeout)...)
 		if err != nil {
 			return err
 		}
@@ -251,7 +252,7 @@ func (c *Cluster) directClientMaySend(ctx context.Context, p *candidate.Probe) (
 		ofNode := slices.ContainsFunc(c.nodes, func(n candidate.Node) bool { return slices.Contains(n.Addresses, to) })
 		return ofNode && p.From.Address == 0 && len(c.direct.sourceIPs) > 0, nil
 	}
-	if candidate.IsExternal(to) || c.options.Kubeconfig == "" && c.options.Outside == nil {
+	if contract.IsExternal(to) || c.options.Kubeconfig == "" && c.options.Outside == nil {
 		return false, nil
 	}
 	if _, known := c.direct.loadBalancerIPs.Load(to); !known {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 func TestThisMachineSendsOnlyToNodesAndAssignedAddresses(t *testing.T) {
@@ -25,9 +26,9 @@ func TestThisMachineSendsOnlyToNodesAndAssignedAddresses(t *testing.T) {
 		"a node":                       {external, node, true},
 		"a node from a second address": {candidate.Client{Gateway: "a", Address: 1}, node, false},
 		"a pod":                        {external, netip.MustParseAddr("10.244.0.5"), false},
-		"a made-up external IP":        {external, candidate.Witness(false), false},
+		"a made-up external IP":        {external, contract.Witness(false), false},
 		"a load balancer":              {balanced, assigned, true},
-		"a made-up load balancer IP":   {balanced, candidate.Witness(false), false},
+		"a made-up load balancer IP":   {balanced, contract.Witness(false), false},
 	} {
 		if got, err := c.directClientMaySend(t.Context(), &candidate.Probe{From: test.from, To: netip.AddrPortFrom(test.to, 80)}); got != test.want || err != nil {
 			t.Errorf("%s: allowed %t, error %v", name, got, err)

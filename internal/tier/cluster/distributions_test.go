@@ -13,6 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 )
 
 func TestTheProxyModeIsReadWhereThePodReadsIt(t *testing.T) {
@@ -32,7 +34,7 @@ func TestTheProxyModeIsReadWhereThePodReadsIt(t *testing.T) {
 		}}
 		p.Spec.Volumes[0].ConfigMap = &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "kube-proxy-config"}}
 		got, err := c.kubeProxyConfiguration(t.Context(), p)
-		if err != nil || cmp.Or(got, &candidate.KubeProxyConfiguration{Mode: "not readable"}).Mode != want {
+		if err != nil || cmp.Or(got, &kubeproxy.KubeProxyConfiguration{Mode: "not readable"}).Mode != want {
 			t.Errorf("%s: %+v, %v; want %s", command, got, err, want)
 		}
 	}
@@ -69,7 +71,7 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 	if err := c.measureCapacity(t.Context(), list); err != nil || len(c.nodes) != 3 || c.maxBackendsPerNode() != 11 {
 		t.Fatalf("%d nodes, room for %d backends, error %v", len(c.nodes), c.maxBackendsPerNode(), err)
 	}
-	release, _ := c.reserveBackends(t.Context(), candidate.MostBackends)
+	release, _ := c.reserveBackends(t.Context(), contract.MostBackends)
 	if c.backends.podSlots.TryAcquire(5) {
 		t.Error("12 backends fit")
 	}

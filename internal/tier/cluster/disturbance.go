@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // recoveryDelay is how long checks that send traffic wait after an outage or a drain. That gives proxies time to reconnect
@@ -46,8 +47,8 @@ func (c *Cluster) recordDisturbance(kind *lastEvent, format string, args ...any)
 	}
 }
 
-// Disturbance implements candidate.Disturbable. It describes outside interference with the check, such as an API server outage, or returns "".
-func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evidence string, err error) {
+// Disturbance implements contract.Disturbable. It describes outside interference with the check, such as an API server outage, or returns "".
+func (cp *controlPlane) Disturbance(ctx context.Context, use contract.Use) (evidence string, err error) {
 	c := cp.cluster
 	if c.server == nil {
 		return "", nil
@@ -77,8 +78,8 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 	return evidence, nil
 }
 
-// Disturbance implements candidate.Disturbable. After a failed check, it also looks for drained nodes and deleted shared pods.
-func (d *dataPlane) Disturbance(ctx context.Context, use candidate.Use) (string, error) {
+// Disturbance implements contract.Disturbable. After a failed check, it also looks for drained nodes and deleted shared pods.
+func (d *dataPlane) Disturbance(ctx context.Context, use contract.Use) (string, error) {
 	evidence, err := d.controlPlane.Disturbance(ctx, use)
 	if use.Failed { // do not reuse the namespace: a faulty proxy may keep state by Service name, and later checks use the same names
 		d.spoiled.Store(true)

@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Refusal is a kind of object that the cluster does not let a run create.
@@ -62,7 +64,7 @@ func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refu
 		ObjectMeta: metav1.ObjectMeta{Name: "first", Labels: c.options.Metadata.ObjectLabels},
 		Spec:       corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone, Selector: map[string]string{"app": c.runID}, Ports: []corev1.ServicePort{{Port: 80}}},
 	}
-	_, err := candidate.Create(ctx, services, svc)
+	_, err := insist.Create(ctx, services, svc)
 	meanwhile()
 	if err != nil {
 		return nil // the checks will run into the same error and report it
@@ -102,13 +104,13 @@ func dryRun[T any](ctx context.Context, create func(context.Context, T, metav1.C
 
 // RefusedByPolicy reports whether authorization or admission refused a request. It recognizes kube-apiserver's error messages.
 func RefusedByPolicy(err error) bool {
-	if err == nil || candidate.GaveUp(err) || strings.Contains(err.Error(), "does not support dry run") {
+	if err == nil || insist.GaveUp(err) || strings.Contains(err.Error(), "does not support dry run") {
 		return false
 	}
 	return apierrors.IsForbidden(err) || strings.Contains(err.Error(), `admission webhook "`) || strings.Contains(err.Error(), "ValidatingAdmissionPolicy '")
 }
 
-const policyExemptionAdvice = "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
+const policyExemptionAdvice = "exempt namespaces with the label " + testobjects.RunLabel + " from that policy"
 
 // suggestFix tells the user how to get a rejected object admitted. Policy messages have no fixed format, so it matches keywords.
 func suggestFix(kind string, refusal error) string {
@@ -127,7 +129,7 @@ func suggestFix(kind string, refusal error) string {
 	case kind == "Namespace" && mentions("annotation"):
 		return "add the annotation with --namespace-annotation KEY=VALUE"
 	case kind == "Namespace" && mentions("pod-security"):
-		return "set a level that the cluster allows with --namespace-label " + candidate.PodSecurityLabel + "=LEVEL"
+		return "set a level that the cluster allows with --namespace-label " + testobjects.PodSecurityLabel + "=LEVEL"
 	case kind == "Namespace":
 		return "add what the policy requires with --namespace-label or --namespace-annotation"
 	case mentions("error looking up service account"):

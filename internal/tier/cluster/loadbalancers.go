@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // loadBalancerDeletionTimeout is how long a provider gets to delete a load balancer before the run stops waiting for it.
@@ -63,7 +64,7 @@ func servicesWithForeignFinalizers(ctx context.Context, client apiclient.Interfa
 		return nil
 	}
 	for _, svc := range list.Items {
-		candidate.FreeOfChecks(&svc)
+		testobjects.FreeOfChecks(&svc)
 		if len(svc.Finalizers) > 0 && strings.HasPrefix(svc.Namespace, "conformance-") {
 			held = append(held, svc)
 		}
@@ -76,7 +77,7 @@ func servicesWithForeignFinalizers(ctx context.Context, client apiclient.Interfa
 func HeldServices(ctx context.Context, client apiclient.Interface, namespace string) (lines []string) {
 	for _, svc := range servicesWithForeignFinalizers(ctx, client, namespace) {
 		cost := "it keeps its cluster IP and node ports"
-		if candidate.NeedsProvider(&svc.Spec) || slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
+		if testobjects.NeedsProvider(&svc.Spec) || slices.Contains(svc.Finalizers, testobjects.BalancerCleanup) {
 			cost = "its load balancer may be billed"
 		}
 		lines = append(lines, fmt.Sprintf("Service %s/%s waits for the controller of %s, and %s until then", svc.Namespace, svc.Name, strings.Join(svc.Finalizers, " and "), cost))

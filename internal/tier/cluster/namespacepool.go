@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // namespacePool lends namespaces to one check after another. The zero value is ready for use.
@@ -70,7 +70,7 @@ func (p *namespacePool) cleanAndReturn(c *Cluster, name string, clean func(conte
 		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
 		defer cancel()
 		reusable := clean(ctx) == nil
-		ctx, cancel = context.WithTimeout(context.Background(), candidate.InsistTimeout) // a new context, because the first one may have expired
+		ctx, cancel = context.WithTimeout(context.Background(), insist.Timeout) // a new context, because the first one may have expired
 		defer cancel()
 		deleted := !reusable && c.deleteNamespaceAndPods(ctx, name) == nil
 		p.mu.Lock()

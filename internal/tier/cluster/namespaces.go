@@ -15,12 +15,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 var errCreateNamespace = errors.New("create namespace")
 
 func (c *Cluster) newNamespaceObject(name string) *corev1.Namespace {
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: c.runID}}}
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{testobjects.RunLabel: c.runID}}}
 	c.options.Metadata.AddTo(ns)
 	return ns
 }
@@ -28,14 +30,14 @@ func (c *Cluster) newNamespaceObject(name string) *corev1.Namespace {
 // newPodNamespaceObject returns a namespace for test pods. It is privileged by default, because some test pods use the host network.
 func (c *Cluster) newPodNamespaceObject(name string) *corev1.Namespace {
 	ns := c.newNamespaceObject(name)
-	ns.Labels[candidate.PodSecurityLabel] = cmp.Or(ns.Labels[candidate.PodSecurityLabel], "privileged")
+	ns.Labels[testobjects.PodSecurityLabel] = cmp.Or(ns.Labels[testobjects.PodSecurityLabel], "privileged")
 	return ns
 }
 
 // createNamespace creates a namespace, and remembers if the cluster admits it only without the Pod Security label.
 func (c *Cluster) createNamespace(ctx context.Context, ns *corev1.Namespace) error {
 	// An interruption must not cancel the request: the server could still create the namespace after cleanup has tried to delete it.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), insist.Timeout)
 	defer cancel()
 	withoutLabel, err := c.metadata().CreateNamespace(ctx, c.client.CoreV1().Namespaces(), ns)
 	if err != nil {
@@ -58,7 +60,7 @@ func (c *Cluster) metadata() candidate.Metadata {
 func (c *Cluster) objectLabels() map[string]string {
 	labels := map[string]string{}
 	maps.Copy(labels, c.options.Metadata.ObjectLabels)
-	labels[candidate.RunLabel] = c.runID
+	labels[testobjects.RunLabel] = c.runID
 	return labels
 }
 

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // maxSourcePods limits the pods that serve the agent binary. Each node needs one if there is no agent image, so it also limits the nodes.
@@ -163,7 +164,7 @@ func usableNodes(list *corev1.NodeList) []candidate.Node {
 
 // isUsableNode reports whether a node is ready, is not leaving, and is neither a spare node nor a Windows node.
 func isUsableNode(n *corev1.Node) bool {
-	_, spare := n.Labels[candidate.SpareLabel]
+	_, spare := n.Labels[testobjects.SpareLabel]
 	return nodeIsReady(n) && !spare && !isBeingDrained(n) && cmp.Or(n.Status.NodeInfo.OperatingSystem, n.Labels[corev1.LabelOSStable]) != "windows"
 }
 

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sync/singleflight"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // OutageLimit is how long a run pauses for an API server that is down, or for drained nodes that it cannot do without.
@@ -66,10 +67,10 @@ func (c *Cluster) Outages() (n int) {
 	return n
 }
 
-// describeOutageAfter describes an outage that began within candidate.OutageDelay after t, or returns "" if there was none.
+// describeOutageAfter describes an outage that began within contract.OutageDelay after t, or returns "" if there was none.
 func (w *serverWatch) describeOutageAfter(t time.Time) string {
 	for began := range w.outageTimes.Range {
-		if delay := began.(time.Time).Sub(t); delay > -serverProbeInterval && delay < candidate.OutageDelay {
+		if delay := began.(time.Time).Sub(t); delay > -serverProbeInterval && delay < contract.OutageDelay {
 			return "the API server went down"
 		}
 	}
@@ -131,7 +132,7 @@ func (c *Cluster) waitOutOutage(ctx context.Context) error {
 		case isAuthenticationError(err) && !down && time.Since(began) > authenticatorLag:
 			return fmt.Errorf("the credentials have expired or were revoked (%s): %w; renew them, and repeat the command with --resume", source(c.options.Kubeconfig), err)
 		case isAuthenticationError(err) && !down:
-		case err == nil, errors.As(err, &status) && !candidate.GaveUp(err) && (!down || apierrors.IsNotFound(err) || time.Since(began) > time.Minute):
+		case err == nil, errors.As(err, &status) && !insist.GaveUp(err) && (!down || apierrors.IsNotFound(err) || time.Since(began) > time.Minute):
 			if down {
 				c.recordDisturbance(&c.outages, "the API server was down for %s", time.Since(began).Round(100*time.Millisecond))
 			}

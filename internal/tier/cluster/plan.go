@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Plan describes what a run will do in the cluster, before anything is created. Pass true if any selected check sends traffic.
@@ -43,7 +43,7 @@ func (c *Cluster) Plan(traffic bool) string {
 	for _, leftOut := range c.NodesLeftOut() {
 		line("not used", "%s", leftOut)
 	}
-	line("namespaces", "a few hundred short-lived ones, named conformance-… and labeled %s", candidate.RunLabel)
+	line("namespaces", "a few hundred short-lived ones, named conformance-… and labeled %s", testobjects.RunLabel)
 	if c.options.AllowDisruptive || c.options.Disposable {
 		line("disruptive", "yes: each effect is listed below, before the first check")
 	} else {

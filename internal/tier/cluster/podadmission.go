@@ -15,8 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // namespaceSetupTimeout bounds the wait for the controllers that prepare a new namespace.
@@ -53,7 +54,7 @@ type adaptations struct {
 // Adaptations says how the run has changed its objects so that the cluster admits them.
 func (c *Cluster) Adaptations() (all []string) {
 	if c.adapted.noPodSecurityLabel.Load() {
-		all = append(all, "namespaces have no label "+candidate.PodSecurityLabel)
+		all = append(all, "namespaces have no label "+testobjects.PodSecurityLabel)
 	}
 	if c.adapted.noUserID.Load() {
 		all = append(all, "pods name no user ID")
@@ -70,7 +71,7 @@ func (c *Cluster) createAdaptedPod(ctx context.Context, object *corev1.Pod, port
 	var tried []*atomic.Bool
 	for {
 		err = retryUntilNamespaceReady(ctx, func() (err error) {
-			stored, err = candidate.Create(ctx, c.client.CoreV1().Pods(object.Namespace), object)
+			stored, err = insist.Create(ctx, c.client.CoreV1().Pods(object.Namespace), object)
 			return err
 		})
 		switch spec := &object.Spec; {
@@ -148,7 +149,7 @@ func (c *Cluster) copyPullSecrets(ctx context.Context, namespace string) error {
 	}
 	for _, s := range c.pullSecrets {
 		err := retryUntilNamespaceReady(ctx, func() error {
-			return candidate.Insist(ctx, func(bool) error {
+			return insist.Do(ctx, func(bool) error {
 				return c.client.CoreV1().RESTClient().Post().Namespace(namespace).Resource("secrets").Body(s.DeepCopy()).Do(ctx).Error()
 			})
 		})

@@ -22,8 +22,10 @@ import (
 	watchtools "k8s.io/client-go/tools/watch"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/agent"
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // controlPort is the port of the agent's control server, in a pod that is not in the host network.
@@ -90,7 +92,7 @@ func (p *pod) create(ctx context.Context) error {
 		if err := p.cluster.hostNetworkError; candidate.IsUnavailable(err) {
 			return err
 		} else if err != nil {
-			return &candidate.SetupError{Err: err}
+			return &contract.SetupError{Err: err}
 		}
 		port = p.cluster.nextHostPort()
 	}
@@ -275,7 +277,7 @@ func (d *dataPlane) Terminate(ctx context.Context, name candidate.PodName) error
 	p.notReusable.Store(true)
 	p.terminating.Store(true)
 	grace := int64(longGracePeriodSeconds)
-	err = candidate.Delete(ctx, d.cluster.client.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
+	err = insist.Delete(ctx, d.cluster.client.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
 	if err != nil {
 		return fmt.Errorf("delete pod %s: %w", name, err)
 	}
@@ -315,7 +317,7 @@ func (p *pod) remove(ctx context.Context) error {
 	if p.outsideLeaseID != "" { // a backend outside the cluster has no Pod object, and is stopped when its check ends
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), insist.Timeout)
 	defer cancel()
 	if p.terminating.Load() { // tell the agent to exit, or the kubelet waits out the long grace period of the first deletion
 		asking, cancel := context.WithTimeout(ctx, agentResponseTimeout)
@@ -324,7 +326,7 @@ func (p *pod) remove(ctx context.Context) error {
 	}
 	p.tunnel.close()
 	zero := int64(0)
-	err := candidate.Delete(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
+	err := insist.Delete(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("delete pod %s: %w", p.PodName, err)
 	}

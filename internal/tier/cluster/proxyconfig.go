@@ -12,12 +12,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 )
 
 // kubeProxyConfiguration returns the configuration that a kube-proxy pod runs with, or nil if it cannot be read.
 // It follows the pod's --config flag to a ConfigMap: kubeadm and EKS, for example, use different names and keys.
-func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*candidate.KubeProxyConfiguration, error) {
+func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*kubeproxy.KubeProxyConfiguration, error) {
 	name, key := "kube-proxy", "config.conf" // kubeadm's names, for a pod without flags
 	for _, container := range p.Spec.Containers {
 		if container.Name != "kube-proxy" && len(p.Spec.Containers) > 1 {
@@ -40,7 +40,7 @@ func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*c
 	if err != nil {
 		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
-	configuration, _ := candidate.ParseKubeProxyConfiguration(stored.Data[key]) // nil if it is malformed
+	configuration, _ := kubeproxy.ParseConfiguration(stored.Data[key]) // nil if it is malformed
 	return configuration, nil
 }
 
@@ -54,8 +54,8 @@ func flagValue(line, name string) string {
 
 var masqueradeAllFlagPattern = regexp.MustCompile(`(^|\s)--masquerade-all(=true)?(\s|$)`)
 
-func configurationFromFlags(line string) *candidate.KubeProxyConfiguration {
-	p := &candidate.KubeProxyConfiguration{
+func configurationFromFlags(line string) *kubeproxy.KubeProxyConfiguration {
+	p := &kubeproxy.KubeProxyConfiguration{
 		Mode: flagValue(line, "proxy-mode"), MetricsBindAddress: flagValue(line, "metrics-bind-address"), HealthzBindAddress: flagValue(line, "healthz-bind-address"),
 	}
 	if addresses := flagValue(line, "nodeport-addresses"); addresses != "" {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 )
 
 func TestMetricsProbesFollowTheBindAddress(t *testing.T) {
@@ -14,7 +15,7 @@ func TestMetricsProbesFollowTheBindAddress(t *testing.T) {
 		`metricsBindAddress: "[::1]:10249"`: "[::1]:10249",
 		`{bindAddress: "::", metricsBindAddress: "127.0.0.1:10249"}`: "127.0.0.1:10249",
 	} {
-		configuration, err := candidate.ParseKubeProxyConfiguration(text)
+		configuration, err := kubeproxy.ParseConfiguration(text)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,9 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // ErrNoServiceCIDR means that the cluster's Service CIDRs cannot be discovered.
@@ -63,7 +63,7 @@ func serviceCIDRs(ctx context.Context, client apiclient.Interface) (cidrs []neti
 	}
 	for _, object := range list.Items {
 		if object.Name != "kubernetes" {
-			if object.Labels[candidate.RunLabel] == "" && meta.IsStatusConditionTrue(object.Status.Conditions, networkingv1.ServiceCIDRConditionReady) {
+			if object.Labels[testobjects.RunLabel] == "" && meta.IsStatusConditionTrue(object.Status.Conditions, networkingv1.ServiceCIDRConditionReady) {
 				further = append(further, object.Spec.CIDRs...)
 			}
 			continue

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // podStartTimeout bounds the start of a test pod, including the pull of its image.
@@ -100,7 +101,7 @@ func (c *Cluster) startAndCallAgent(ctx context.Context, ports string, start fun
 	case errors.Is(err, errUnreachable):
 		return fmt.Errorf("%w; %s", err, c.podAccessAdvice(ctx, ports))
 	case errors.Is(err, errAgentNotDelivered):
-		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
+		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, testobjects.RunLabel)
 	case candidate.IsUnavailable(err):
 		return err
 	case isAPIRejection(err) && errors.Is(err, errCreateNamespace):

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // readinessMode is the mechanism that decides whether a pod is ready.
@@ -75,7 +76,7 @@ func (p *pod) setReadinessGate(ctx context.Context, ready bool) error {
 		status = corev1.ConditionTrue
 	}
 	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":%q}]}}`, readinessGateCondition, status)
-	if err := candidate.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.StrategicMergePatchType, patch, "status"); err != nil {
+	if err := insist.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.StrategicMergePatchType, patch, "status"); err != nil {
 		return fmt.Errorf("set the readiness gate of pod %s: %w", p.PodName, err)
 	}
 	return nil

@@ -16,15 +16,17 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-var _ candidate.Accountable = (*Cluster)(nil)
+var _ contract.Accountable = (*Cluster)(nil)
 
 // namespaceStallTimeout is how long to wait for the next namespace to disappear before the remaining ones count as leftovers. The namespace
 // controller works through a backlog at its own pace, so the total wait has no limit.
 const namespaceStallTimeout = time.Minute
 
-// CloseAndAccount implements candidate.Accountable. It calls Close, and lists the objects that the run left behind, such as a DNS Service backup.
+// CloseAndAccount implements contract.Accountable. It calls Close, and lists the objects that the run left behind, such as a DNS Service backup.
 func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	err := c.Close(ctx)
 	if err != nil && c.server != nil && c.waitOutOutage(ctx) == nil { // retry if the API server was down during Close
@@ -70,7 +72,7 @@ func findResidue(ctx context.Context, client apiclient.Interface, run string, la
 		}
 	}
 	r.Looked = append(r.Looked, "ServiceCIDRs")
-	addresses, err := client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "=" + run})
+	addresses, err := client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: testobjects.RunLabel + "=" + run})
 	if err != nil {
 		return r, ignoreNotFoundOrForbidden(err)
 	}
@@ -85,7 +87,7 @@ func findResidue(ctx context.Context, client apiclient.Interface, run string, la
 func awaitNamespaceDeletion(ctx context.Context, client apiclient.Interface, labels []string) ([]corev1.Namespace, error) {
 	fewest, progress := math.MaxInt, time.Now()
 	for {
-		all, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: fmt.Sprintf("%s in (%s)", candidate.RunLabel, strings.Join(labels, ","))})
+		all, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: fmt.Sprintf("%s in (%s)", testobjects.RunLabel, strings.Join(labels, ","))})
 		if err != nil {
 			return nil, fmt.Errorf("list the Namespaces of the run: %w", err)
 		}

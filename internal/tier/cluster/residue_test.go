@@ -12,13 +12,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func TestResidueIsWhatTheRunLeft(t *testing.T) {
 	namespace := func(name, run string) *corev1.Namespace {
-		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: run}}}
+		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{testobjects.RunLabel: run}}}
 	}
 	cidr := func(name string) *networkingv1.ServiceCIDR {
 		return &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: name}}
@@ -42,7 +42,7 @@ func TestNamespacesAreLeftOnlyIfTheirDeletionStalls(t *testing.T) {
 		namespaces := client.CoreV1().Namespaces()
 		for i := range 61 {
 			namespaces.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
-				Name: strconv.Itoa(i), Labels: map[string]string{candidate.RunLabel: "run"}, DeletionTimestamp: new(metav1.Now()),
+				Name: strconv.Itoa(i), Labels: map[string]string{testobjects.RunLabel: "run"}, DeletionTimestamp: new(metav1.Now()),
 			}}, metav1.CreateOptions{})
 		}
 		go func() { // a slow namespace controller, which never deletes the last namespace

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // sourceIPsViaService returns the external client's IPs as the nodes see them, on a cluster that forbids host-network pods. It connects through
@@ -27,7 +28,7 @@ func (c *Cluster) sourceIPsViaService(ctx context.Context, prober *traffic.Probe
 	if err := p.start(ctx); err != nil {
 		return nil, err
 	}
-	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "reach", Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
+	svc, err := insist.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "reach", Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
 		Type: corev1.ServiceTypeNodePort, Selector: p.Labels, Ports: []corev1.ServicePort{{Port: canaryTargetPort, NodePort: int32(port)}},
 		ExternalTrafficPolicy: corev1.ServiceExternalTrafficPolicyLocal, IPFamilyPolicy: new(corev1.IPFamilyPolicyPreferDualStack),
 	}})
@@ -47,7 +48,7 @@ func (c *Cluster) sourceIPsViaService(ctx context.Context, prober *traffic.Probe
 				return o.Pod == p.PodName, err
 			}) == nil
 		}
-		if !answered() && (candidate.Patch(ctx, services, svc.Name, types.MergePatchType, `{"spec":{"externalTrafficPolicy":"Cluster"}}`) != nil || !answered()) {
+		if !answered() && (insist.Patch(ctx, services, svc.Name, types.MergePatchType, `{"spec":{"externalTrafficPolicy":"Cluster"}}`) != nil || !answered()) {
 			return nil, fmt.Errorf("connections from the client to a NodePort Service at %s are %s", probe.To, resultText(o))
 		}
 		source := o.Source.Addr().Unmap()

@@ -14,9 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
-// SpareNodes are nodes (labeled candidate.SpareLabel) that a check can reserve, and that run no kube-proxy pod. The check gets its own kube-proxy process
+// SpareNodes are nodes (labeled testobjects.SpareLabel) that a check can reserve, and that run no kube-proxy pod. The check gets its own kube-proxy process
 // there, from the cluster's binary and configuration plus the check's changes. All methods are safe for concurrent use.
 type SpareNodes interface {
 	// Secondary returns, for every spare node, the addresses that its Node object does not list.
@@ -206,7 +207,7 @@ func (c *Cluster) restoreNode(ctx context.Context, original *corev1.Node, zone s
 	if err != nil {
 		return err
 	}
-	if err := candidate.Patch(ctx, nodes, original.Name, types.MergePatchType, string(patch)); err != nil {
+	if err := insist.Patch(ctx, nodes, original.Name, types.MergePatchType, string(patch)); err != nil {
 		return fmt.Errorf("restore node %s: %w", original.Name, err)
 	}
 	return nil

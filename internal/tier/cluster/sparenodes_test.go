@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 type fakeSpares struct {
@@ -65,7 +66,7 @@ func clusterWithSpareNodes(t *testing.T, names ...string) (*Cluster, *fakeSpares
 	node := func(name string, labels map[string]string) corev1.Node {
 		return corev1.Node{
 			ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels},
-			Spec:       corev1.NodeSpec{Taints: []corev1.Taint{{Key: candidate.SpareLabel, Effect: corev1.TaintEffectNoSchedule}}},
+			Spec:       corev1.NodeSpec{Taints: []corev1.Taint{{Key: testobjects.SpareLabel, Effect: corev1.TaintEffectNoSchedule}}},
 			Status: corev1.NodeStatus{
 				Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "172.18.0.9"}},
 				Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
@@ -74,7 +75,7 @@ func clusterWithSpareNodes(t *testing.T, names ...string) (*Cluster, *fakeSpares
 	}
 	list := &corev1.NodeList{Items: []corev1.Node{node("shared", nil)}}
 	for _, n := range names {
-		list.Items = append(list.Items, node(n, map[string]string{candidate.SpareLabel: "true", corev1.LabelTopologyZone: "zone-b"}))
+		list.Items = append(list.Items, node(n, map[string]string{testobjects.SpareLabel: "true", corev1.LabelTopologyZone: "zone-b"}))
 	}
 	c := &Cluster{client: fromclientset.Of(fake.NewClientset(list)), nodes: usableNodes(list)}
 	s := &fakeSpares{names: names}
@@ -130,7 +131,7 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 		t.Errorf("done: %q, want %q", nodes.calls, want)
 	}
 	after := now()
-	if !maps.Equal(after.Labels, map[string]string{candidate.SpareLabel: "true", corev1.LabelTopologyZone: "zone-b"}) || len(after.Spec.Taints) != 1 || after.Spec.Taints[0].Key != candidate.SpareLabel {
+	if !maps.Equal(after.Labels, map[string]string{testobjects.SpareLabel: "true", corev1.LabelTopologyZone: "zone-b"}) || len(after.Spec.Taints) != 1 || after.Spec.Taints[0].Key != testobjects.SpareLabel {
 		t.Errorf("it is left with the labels %v and the taints %v", after.Labels, after.Spec.Taints)
 	}
 }

@@ -18,6 +18,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 func serviceWithClusterIP(namespace, name, address string) *corev1.Service {
@@ -200,31 +203,31 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 
 func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 	no := false
-	var local, elsewhere, chosen, primary, everywhere candidate.KubeProxyConfiguration
+	var local, elsewhere, chosen, primary, everywhere kubeproxy.KubeProxyConfiguration
 	local.IPTables.LocalhostNodePorts = &no
 	elsewhere.HealthzBindAddress = "127.0.0.1:1234"
 	chosen.NodePortAddresses = []string{"10.0.0.0/8"}
 	primary.NodePortAddresses = []string{"primary"}
 	everywhere.NodePortAddresses = []string{"0.0.0.0/0", "::/0"}
 	for name, c := range map[string]struct {
-		configuration candidate.KubeProxyConfiguration
+		configuration kubeproxy.KubeProxyConfiguration
 		mode          string
 		declared      spec.Declarable
 		want          string
 	}{
-		"the timeout of affinity":       {candidate.KubeProxyConfiguration{}, candidate.IPTables, spec.AffinityTimeout, "settable"},
-		"loopback by default":           {candidate.KubeProxyConfiguration{}, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback in nftables mode":     {candidate.KubeProxyConfiguration{}, candidate.NFTables, spec.NodePortLoopback, "not-served"},
+		"the timeout of affinity":       {kubeproxy.KubeProxyConfiguration{}, candidate.IPTables, spec.AffinityTimeout, "settable"},
+		"loopback by default":           {kubeproxy.KubeProxyConfiguration{}, candidate.IPTables, spec.NodePortLoopback, "served"},
+		"loopback in nftables mode":     {kubeproxy.KubeProxyConfiguration{}, candidate.NFTables, spec.NodePortLoopback, "not-served"},
 		"loopback switched off":         {local, candidate.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback beside chosen ones":   {chosen, candidate.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback beside the primary":   {primary, candidate.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback among all addresses":  {everywhere, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback by the keyword all":   {candidate.KubeProxyConfiguration{NodePortAddresses: []string{"all"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback in a mixed list":      {candidate.KubeProxyConfiguration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
+		"loopback by the keyword all":   {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"all"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
+		"loopback in a mixed list":      {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
 		"loopback and nftables mode":    {chosen, candidate.NFTables, spec.NodePortLoopback, "not-served"},
-		"health on its port":            {candidate.KubeProxyConfiguration{HealthzBindAddress: "0.0.0.0:10256"}, candidate.IPTables, spec.ProxyHealth, "port-10256"},
+		"health on its port":            {kubeproxy.KubeProxyConfiguration{HealthzBindAddress: "0.0.0.0:10256"}, candidate.IPTables, spec.ProxyHealth, "port-10256"},
 		"health of nobody knows where":  {elsewhere, candidate.IPTables, spec.ProxyHealth, ""},
-		"local policy without endpoint": {candidate.KubeProxyConfiguration{}, candidate.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
+		"local policy without endpoint": {kubeproxy.KubeProxyConfiguration{}, candidate.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
 	} {
 		if got := c.configuration.Declarations(c.mode)[c.declared]; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -235,7 +238,7 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 func TestCleanupIncludesOnlyTheNodesThatACheckExcluded(t *testing.T) {
 	c := disposableCluster(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "ours"}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "theirs", Labels: map[string]string{corev1.LabelNodeExcludeBalancers: ""}}})
-	if err := candidate.Patch(t.Context(), c.client.CoreV1().Nodes(), "ours", types.MergePatchType, candidate.NodeExclusion("abc")); err != nil {
+	if err := insist.Patch(t.Context(), c.client.CoreV1().Nodes(), "ours", types.MergePatchType, testobjects.NodeExclusion("abc")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Cleanup(t.Context(), c.client, 0); err != nil {

@@ -13,9 +13,9 @@ import (
 	"sigs.k8s.io/kind/pkg/apis/config/defaults"
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // FromConfig returns the options for the cluster that a kind.x-k8s.io/v1alpha4 file describes. name is the file name for error messages.
@@ -182,7 +182,7 @@ func labelNodes(c *v1alpha4.Cluster, firstSpare int) {
 			ours[corev1.LabelTopologyZone] = Zones[zone%len(Zones)]
 		}
 		if i >= firstSpare {
-			ours[candidate.SpareLabel] = "true"
+			ours[testobjects.SpareLabel] = "true"
 		}
 		if n.Labels == nil {
 			n.Labels = map[string]string{}

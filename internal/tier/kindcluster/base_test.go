@@ -9,8 +9,8 @@ import (
 
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 const (
@@ -86,7 +86,7 @@ func TestAClusterKeepsWhatItsConfigurationSays(t *testing.T) {
 		t.Errorf("worker %+v, spare %+v", worker, spare)
 	}
 	// A kubeadm patch that sets node-labels overrides kind's labels field, so our labels must be added to that patch.
-	for i, want := range []string{"", "rack=1," + zoneLabel + "=zone-a", "rack=1," + candidate.SpareLabel + "=true"} {
+	for i, want := range []string{"", "rack=1," + zoneLabel + "=zone-a", "rack=1," + testobjects.SpareLabel + "=true"} {
 		got := strings.Split(nodePatches(&c)[i].NodeLabels(), ",")
 		for label := range strings.SplitSeq(want, ",") {
 			if !slices.Contains(got, label) {

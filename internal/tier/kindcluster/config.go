@@ -10,10 +10,10 @@ import (
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Options describe a cluster: one control-plane node and some workers, or the nodes of Base.
@@ -40,7 +40,7 @@ type Options struct {
 	Lasting bool
 	// Workers is the number of nodes besides the control-plane node. Without workers, test pods run on that node.
 	Workers int
-	// Spares is the number of extra workers that a check can reserve for itself (candidate.SpareLabel).
+	// Spares is the number of extra workers that a check can reserve for itself (testobjects.SpareLabel).
 	Spares int
 	// APIOnly says that no check will send traffic or start pods. Unless Lasting is set, the nodes then get a lower CPU weight than those of other clusters.
 	APIOnly bool
@@ -71,7 +71,7 @@ const maxWorkers = 255
 const spareNodeTaintPatch = `kind: JoinConfiguration
 nodeRegistration:
   taints:
-  - key: ` + candidate.SpareLabel + `
+  - key: ` + testobjects.SpareLabel + `
     effect: NoSchedule
 `
 

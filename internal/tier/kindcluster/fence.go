@@ -12,12 +12,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // Fence keeps test traffic inside a cluster. The nodes reject packets to Service addresses that the proxy does not serve, and to the
 // documentation and benchmark networks, with an ICMP error that no proxy uses. Otherwise those packets would reach the surrounding network,
-// which may even respond to them. Each node also gets the candidate.Witness addresses, with which external clients test that they can reach it.
+// which may even respond to them. Each node also gets the contract.Witness addresses, with which external clients test that they can reach it.
 type Fence struct {
 	nodes              []nodes.Node
 	installOutput      []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
@@ -119,10 +119,10 @@ func fenceScript(ranges []netip.Prefix) string {
 }
 
 // addReachabilityIPsScript returns a script that adds to a node's loopback interface the addresses with which external clients test that they can
-// reach it (candidate.Witness). It prints those that it added, and ignores errors: the node may already have them, or have only one IP family.
+// reach it (contract.Witness). It prints those that it added, and ignores errors: the node may already have them, or have only one IP family.
 func addReachabilityIPsScript() string {
 	const add = "if ip addr add %[1]s dev lo 2>/dev/null; then echo %[1]s; fi\n"
-	return fmt.Sprintf(add, candidate.Witness(false)) + fmt.Sprintf(add, candidate.Witness(true))
+	return fmt.Sprintf(add, contract.Witness(false)) + fmt.Sprintf(add, contract.Witness(true))
 }
 
 // undoFenceScript returns a script that undoes the changes listed in the output of fenceScript. Addresses that the node

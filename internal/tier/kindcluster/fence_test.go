@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 func TestTheFenceSparesClientsOutside(t *testing.T) {
@@ -64,8 +64,8 @@ func TestCountersAreSummed(t *testing.T) {
 
 func TestLeasesHaveNoWitness(t *testing.T) {
 	for _, six := range []bool{false, true} {
-		w := candidate.Witness(six)
-		if !candidate.IsExternal(w) || w.Is6() != six {
+		w := contract.Witness(six)
+		if !contract.IsExternal(w) || w.Is6() != six {
 			t.Errorf("%s is no witness of external addresses", w)
 		}
 		if !strings.Contains(fenceScript(nil), "ip addr add "+w.String()+" dev lo") {
@@ -75,9 +75,9 @@ func TestLeasesHaveNoWitness(t *testing.T) {
 }
 
 func TestOnlyAnAddressThatTheFenceAddedIsRemoved(t *testing.T) {
-	script := undoFenceScript("net.ipv4.icmp_ratelimit=1000\n" + candidate.Witness(true).String() + "\n")
-	if !strings.Contains(script, "sysctl -w net.ipv4.icmp_ratelimit=1000 ") || !strings.Contains(script, "ip addr del "+candidate.Witness(true).String()) ||
-		strings.Contains(script, candidate.Witness(false).String()) {
+	script := undoFenceScript("net.ipv4.icmp_ratelimit=1000\n" + contract.Witness(true).String() + "\n")
+	if !strings.Contains(script, "sysctl -w net.ipv4.icmp_ratelimit=1000 ") || !strings.Contains(script, "ip addr del "+contract.Witness(true).String()) ||
+		strings.Contains(script, contract.Witness(false).String()) {
 		t.Error(script)
 	}
 }

@@ -89,7 +89,7 @@ func Matrix() []File {
 	var f struct {
 		Clusters []File `json:"clusters"`
 	}
-	if err := yaml.Unmarshal(fixtures.ServiceCIDRs, &f); err != nil {
+	if err := yaml.Unmarshal(fixtures.Read("servicecidrs.yaml"), &f); err != nil {
 		panic(fmt.Sprintf("embedded servicecidrs.yaml: %v", err))
 	}
 	return f.Clusters

@@ -14,8 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // waitForClusterReady waits until nodeCount nodes are ready, and the workloads in kube-system are ready: the CNI plugin, the proxy and
@@ -68,7 +68,7 @@ func reapplyZoneLabels(ctx context.Context, kubeconfig string) error {
 		}
 		for _, value := range []string{"null", fmt.Sprintf("%q", zone)} {
 			patch := fmt.Sprintf(`{"metadata":{"labels":{%q:%s}}}`, corev1.LabelTopologyZone, value)
-			if err := candidate.Patch(ctx, client.CoreV1().Nodes(), n.Name, types.MergePatchType, patch); err != nil {
+			if err := insist.Patch(ctx, client.CoreV1().Nodes(), n.Name, types.MergePatchType, patch); err != nil {
 				return fmt.Errorf("label node %s: %w", n.Name, err)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodeprocess"
@@ -408,7 +409,7 @@ type serverLease struct {
 var (
 	_ candidate.ControlPlane = (*serverLease)(nil)
 	_ candidate.ServerOwner  = (*serverLease)(nil)
-	_ candidate.Living       = (*serverLease)(nil)
+	_ contract.Living        = (*serverLease)(nil)
 )
 
 // Access implements candidate.ControlPlane.
@@ -462,7 +463,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	return v.access, nil
 }
 
-// Alive implements candidate.Living.
+// Alive implements contract.Living.
 func (l *serverLease) Alive(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

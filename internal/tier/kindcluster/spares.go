@@ -19,9 +19,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodeprocess"
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-// Spares manages the spare worker nodes (candidate.SpareLabel), on which a check starts and controls kube-proxy. That proxy has the
+// Spares manages the spare worker nodes (testobjects.SpareLabel), on which a check starts and controls kube-proxy. That proxy has the
 // binary, configuration and permissions of the cluster's kube-proxy, whose DaemonSet skips these nodes. Spares is safe for concurrent use.
 type Spares struct {
 	shellsByNode      map[string]*shellPool
@@ -65,7 +66,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 		output, err := runOnNodes(ctx, plane, func(int) string { return "export KUBECONFIG=/etc/kubernetes/admin.conf\n" + script })
 		return output[0], err
 	}
-	listed, err := onPlane("kubectl get nodes -l " + candidate.SpareLabel + ` -o jsonpath='{range .items[*]}{.metadata.name}{" "}{.spec.podCIDRs[*]}{"\n"}{end}'` + "\n")
+	listed, err := onPlane("kubectl get nodes -l " + testobjects.SpareLabel + ` -o jsonpath='{range .items[*]}{.metadata.name}{" "}{.spec.podCIDRs[*]}{"\n"}{end}'` + "\n")
 	if err != nil {
 		return nil, err
 	}
@@ -248,7 +249,7 @@ chmod +x /usr/local/sbin/modprobe
 
 	// excludeSparesScript keeps the kube-proxy DaemonSet off the nodes where checks run their own proxy; OnDelete avoids restarting its other pods.
 	// It also redirects spareAPIServerPort to the API server.
-	excludeSparesScript = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
+	excludeSparesScript = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + testobjects.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
 nft delete table inet conformance-api 2>/dev/null || true
 nft -f - <<END
 table inet conformance-api {

@@ -7,9 +7,11 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // guestTimeoutFactor is the factor by which timeouts grow in a User-mode Linux guest. A guest has one CPU, and each of its
@@ -35,7 +37,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.Declarations = map[spec.Declarable]string{}
 	if programs.HasServiceController(l.Binaries) {
 		d.Declarations[spec.LoadBalancers] = "service-controller"
-		d.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
+		d.LoadBalancer.SingleAddressPool = map[string]string{testobjects.SingleAddressPoolAnnotation: "true"}
 	} else if !l.Binaries.Lacks(programs.ServiceController) { // if the controller failed to build, declare nothing, so that its checks count as not tested
 		d.Declarations[spec.LoadBalancers] = "none"
 	}
@@ -55,16 +57,16 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.ProxyMode = l.Proxy.Mode
 	d.Capabilities = append(d.Capabilities, spec.KubeProxy, spec.ProxyConfiguration, spec.ProxyMetrics)
 	if l.Proxy.Mode != candidate.IPVS {
-		d.Capabilities = append(d.Capabilities, candidate.ProxyModeCapability(l.Proxy.Mode))
+		d.Capabilities = append(d.Capabilities, kubeproxy.ModeCapability(l.Proxy.Mode))
 	}
 	if dataplane.IPVSWorks() { // in any proxy mode, because a check can add a node that runs in IPVS mode
 		d.Capabilities = append(d.Capabilities, spec.IPVS)
 	}
-	configuration, err := candidate.ParseKubeProxyConfiguration(l.Proxy.Configuration)
+	configuration, err := kubeproxy.ParseConfiguration(l.Proxy.Configuration)
 	if err != nil { // the error is reported later, when the nodes fail to start
 		return
 	}
-	if changes, err := candidate.KubeProxyChanges(l.Proxy.Configuration); err == nil { // record the settings, not the file name, because the file may change later
+	if changes, err := kubeproxy.ParseChanges(l.Proxy.Configuration); err == nil { // record the settings, not the file name, because the file may change later
 		if encoded, err := json.Marshal(changes); err == nil {
 			d.Components["proxy"] += " with " + string(encoded)
 		}

@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-var _ candidate.Accountable = (*Lab)(nil)
+var _ contract.Accountable = (*Lab)(nil)
 
-// CloseAndAccount implements candidate.Accountable. It looks for leftover processes, files and cgroups. Network namespaces need no
+// CloseAndAccount implements contract.Accountable. It looks for leftover processes, files and cgroups. Network namespaces need no
 // check, because they vanish with their last process.
 func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue, error) {
 	l.mu.Lock()

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/reference/rulebook"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // balancerController is the state of the simulated cloud controller, which provisions load balancers and writes their status.
@@ -63,7 +64,7 @@ var (
 
 	// The finalizer is added before the load balancer is created.
 	needsFinalizer = rulebook.Rule(registry, "load-balancer-finalizer-first", func(svc *corev1.Service) bool {
-		return !slices.Contains(svc.Finalizers, candidate.BalancerCleanup)
+		return !slices.Contains(svc.Finalizers, testobjects.BalancerCleanup)
 	}, spec.ProxyLoadBalancerCleanupFinalizer)
 
 	needsCleanupAfterDeletion = rulebook.Rule(registry, "load-balancer-of-deleted-cleaned-up", func(svc *corev1.Service) bool {
@@ -120,12 +121,12 @@ var (
 
 // syncBalancer creates, updates or deletes the load balancer of a Service, and reports whether it wrote to the API.
 func (w *world) syncBalancer(svc *corev1.Service) (wrote bool) {
-	hasFinalizer, b := slices.Contains(svc.Finalizers, candidate.BalancerCleanup), w.balancers.balancersByService[svc.UID]
+	hasFinalizer, b := slices.Contains(svc.Finalizers, testobjects.BalancerCleanup), w.balancers.balancersByService[svc.UID]
 	switch {
 	case svc.DeletionTimestamp == nil && needsBalancer.In(w.book).Do(w, svc):
 		if needsFinalizer.In(w.book).Do(svc) {
 			wrote = true
-			if !w.patchFinalizers(svc, append(slices.Clone(svc.Finalizers), candidate.BalancerCleanup)) {
+			if !w.patchFinalizers(svc, append(slices.Clone(svc.Finalizers), testobjects.BalancerCleanup)) {
 				return true
 			}
 		}
@@ -138,7 +139,7 @@ func (w *world) syncBalancer(svc *corev1.Service) (wrote bool) {
 		return w.publishIngress(svc, b.addresses) || wrote
 	case hasFinalizer && (needsCleanupAfterDeletion.In(w.book).Do(svc) || needsCleanupAfterTypeChange.In(w.book).Do(svc)):
 		deleteBalancer.In(w.book).Do(w, svc)
-		if w.patchFinalizers(svc, slices.DeleteFunc(slices.Clone(svc.Finalizers), func(f string) bool { return f == candidate.BalancerCleanup })) {
+		if w.patchFinalizers(svc, slices.DeleteFunc(slices.Clone(svc.Finalizers), func(f string) bool { return f == testobjects.BalancerCleanup })) {
 			w.publishIngress(svc, nil)
 		}
 		return true
@@ -175,7 +176,7 @@ func requestedAddress(svc *corev1.Service) netip.Addr {
 		return netip.Addr{}
 	}
 	all := balancerCIDRs[svc.Spec.IPFamilies[0]]
-	if metav1.HasAnnotation(svc.ObjectMeta, candidate.SingleAddressPoolAnnotation) {
+	if metav1.HasAnnotation(svc.ObjectMeta, testobjects.SingleAddressPoolAnnotation) {
 		return all.Addr()
 	}
 	if a, err := netip.ParseAddr(svc.Spec.LoadBalancerIP); err == nil && all.Contains(a) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
@@ -64,7 +65,7 @@ func TestNewRefusesAFaultThatProvesNothing(t *testing.T) {
 }
 
 func TestEveryPublicBugIsAFaultThatBreaksOneOfItsRequirements(t *testing.T) {
-	for _, bug := range spec.AllRealBugs() {
+	for _, bug := range realbugs.All() {
 		if bug.Fault == "" {
 			continue
 		}

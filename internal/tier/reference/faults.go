@@ -353,7 +353,7 @@ func dropTransfersIf(lost func(*payloadTransfer) bool) func(*book) {
 }
 
 // neverRetryAddressRequest returns a function that injects a bug: a load balancer stays pending forever once its requested address was found in use.
-// If ofPool is true, it affects Services with candidate.SingleAddressPoolAnnotation, which requests the first address of the range. Otherwise it affects loadBalancerIP.
+// If ofPool is true, it affects Services with testobjects.SingleAddressPoolAnnotation, which requests the first address of the range. Otherwise it affects loadBalancerIP.
 func neverRetryAddressRequest(ofPool bool) func(*book) {
 	return func(b *book) {
 		type requestedIPRule = func(*world, *balancer, netip.Addr) bool

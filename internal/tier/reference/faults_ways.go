@@ -3,8 +3,8 @@ package reference
 import (
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 	"github.com/service-conformance/conformance/internal/tier/reference/proxy"
 )
@@ -75,7 +75,7 @@ var pathFaults = []faultEdit{
 		spec.ProxyExternalIPFromNode), blockPathsIf(func(p *trafficPath) bool { return p.fromHost() && p.kind == proxy.ExternalIP })},
 	{fault.New("pod-external-ips", "A Pod cannot reach external IPs that no node has.",
 		spec.ProxyExternalIPFromPod), blockPathsIf(func(p *trafficPath) bool {
-		return p.fromPod() && p.kind == proxy.ExternalIP && candidate.IsExternal(p.serviceIP)
+		return p.fromPod() && p.kind == proxy.ExternalIP && contract.IsExternal(p.serviceIP)
 	})},
 	{fault.New("host-own-node-ports", "A node cannot reach node ports on its own IP address.",
 		spec.ProxyNodePortReachable), blockPathsIf(func(p *trafficPath) bool {

@@ -23,6 +23,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/reference/absent"
 	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/tier/reference/variant"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Implementation is the name that the reference has in reports and expectations.
@@ -160,7 +161,7 @@ func (r *Reference) Describe() candidate.Description {
 	}
 	maps.Copy(what.Declarations, r.options.Behaviors)
 	if what.Declarations[spec.LoadBalancers] != "none" {
-		what.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
+		what.LoadBalancer.SingleAddressPool = map[string]string{testobjects.SingleAddressPoolAnnotation: "true"}
 	}
 	return what
 }
@@ -297,7 +298,7 @@ func (c *controlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix
 	return c.server.Restart(ctx, serviceCIDRs...)
 }
 
-// StoreIPAddress implements candidate.IPAddressStore.
+// StoreIPAddress implements contract.IPAddressStore.
 func (c *controlPlane) StoreIPAddress(address *networkingv1.IPAddress) error {
 	return c.server.StoreIPAddress(address)
 }

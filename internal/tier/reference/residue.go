@@ -13,12 +13,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-var _ candidate.Accountable = (*Reference)(nil)
+var _ contract.Accountable = (*Reference)(nil)
 
-// CloseAndAccount implements candidate.Accountable. It reports the objects that checks left behind in shared control planes, and
+// CloseAndAccount implements contract.Accountable. It reports the objects that checks left behind in shared control planes, and
 // closes r. Exclusive control planes are not searched, because each is destroyed when its check ends.
 func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	found := candidate.Residue{Looked: []string{"Namespaces", "Nodes", "ServiceCIDRs"}}
@@ -38,7 +40,7 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 	var listErrs error
 	for _, server := range servers {
 		for _, kind := range []struct{ kind, path string }{
-			{"Namespace", "/api/v1/namespaces?labelSelector=" + url.QueryEscape(candidate.RunLabel+"="+run)},
+			{"Namespace", "/api/v1/namespaces?labelSelector=" + url.QueryEscape(testobjects.RunLabel+"="+run)},
 			{"ServiceCIDR", "/apis/networking.k8s.io/v1/servicecidrs"},
 			{"Node", "/api/v1/nodes"},
 		} {

@@ -17,6 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/tier/podpool"
 	"github.com/service-conformance/conformance/internal/tier/reference/absent"
 	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/tier/reference/dns"
@@ -50,8 +52,8 @@ type world struct {
 	pods                map[candidate.PodName]*pod
 	podsByAddress       map[netip.Addr]*pod
 	usedNodeIndexes     map[int]bool
-	externalAddressPool candidate.ExternalAddresses
-	idlePods            candidate.IdlePods[*pod]
+	externalAddressPool contract.ExternalAddresses
+	idlePods            podpool.IdlePods[*pod]
 
 	outsidePortCounter int // used to assign ports to backends outside the cluster
 

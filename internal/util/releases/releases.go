@@ -23,7 +23,7 @@ type Release struct {
 }
 
 var supportedReleases = func() []Release {
-	rows, err := parse(fixtures.KubernetesReleases)
+	rows, err := parse(string(fixtures.Read("kubernetes-releases.txt")))
 	if err != nil {
 		panic(fmt.Sprintf("fixtures/kubernetes-releases.txt: %v", err))
 	}

@@ -36,7 +36,7 @@ func TestParse(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add(fixtures.KubernetesReleases)
+	f.Add(string(fixtures.Read("kubernetes-releases.txt")))
 	f.Fuzz(func(t *testing.T, text string) {
 		rows, _ := parse(text)
 		for i, r := range rows {

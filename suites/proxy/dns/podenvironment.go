@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // containerEnv holds the environment variables that a container started with. Those that an admission controller injected into the Pod
@@ -69,7 +70,7 @@ func expectEnvironment(ctx context.Context, net *check.Network, what string, pod
 		started := net.Start(ctx, pod)
 		if started.WithoutServiceLinks != pod.WithoutServiceLinks {
 			check.Abort("admission sets enableServiceLinks of test pods to %t; exempt namespaces with the label %s from that policy",
-				!started.WithoutServiceLinks, candidate.RunLabel)
+				!started.WithoutServiceLinks, testobjects.RunLabel)
 		}
 		variables := net.Environment(ctx, started)
 		net.Remove(ctx, started)
@@ -82,7 +83,7 @@ func expectServiceVariables(g Gomega, env *containerEnv, prefix string, svc *cor
 	ginkgo.GinkgoHelper()
 	host, port := prefix+"_SERVICE_HOST", prefix+"_SERVICE_PORT"
 	if env.isSetByAdmission(host) && env.isSetByAdmission(port) {
-		check.Abort("admission overrides both %s and %s in test pods; exempt namespaces with the label %s from that policy", host, port, candidate.RunLabel)
+		check.Abort("admission overrides both %s and %s in test pods; exempt namespaces with the label %s from that policy", host, port, testobjects.RunLabel)
 	}
 	if link := fmt.Sprintf("%s_PORT_%d_%s_ADDR", prefix, svc.Spec.Ports[0].Port, svc.Spec.Ports[0].Protocol); env.isSetByAdmission(host) && env.variables[link] != "" {
 		host = link // admission has overridden _SERVICE_HOST, so read the cluster IP from the Docker link variable

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 func expectNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service) {
@@ -23,7 +24,7 @@ func expectNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev
 
 func createEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service, labels map[string]string, subsets ...corev1.EndpointSubset) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
-	object, err := candidate.Create(ctx, net.Client().CoreV1().Endpoints(svc.Namespace),
+	object, err := insist.Create(ctx, net.Client().CoreV1().Endpoints(svc.Namespace),
 		&corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Labels: labels}, Subsets: subsets})
 	check.Must(err)
 	return object
@@ -43,7 +44,7 @@ func createEndpointsForPods(ctx context.Context, net *check.Network, svc *corev1
 
 func updateEndpointsObject(ctx context.Context, net *check.Network, object *corev1.Endpoints) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
-	object, err := candidate.Update(ctx, net.Client().CoreV1().Endpoints(object.Namespace), object)
+	object, err := insist.Update(ctx, net.Client().CoreV1().Endpoints(object.Namespace), object)
 	check.Must(err)
 	return object
 }

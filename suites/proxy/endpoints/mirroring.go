@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // createServiceAndEndpoints creates a Service without a selector, and an Endpoints object for it with n unused addresses. The Service is
@@ -77,7 +78,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		object.Subsets[0].Ports[0].Port = 9090
 		object = updateEndpointsObject(ctx, net, object)
 		expectMirrored(ctx, net, svc, "a port changes", object)
-		check.Must(candidate.Delete(ctx, net.Client().CoreV1().Endpoints(svc.Namespace), object.Name, metav1.DeleteOptions{}))
+		check.Must(insist.Delete(ctx, net.Client().CoreV1().Endpoints(svc.Namespace), object.Name, metav1.DeleteOptions{}))
 		expectMirroredAddressCount(ctx, net, svc, "the Endpoints object is deleted", 0)
 	})
 

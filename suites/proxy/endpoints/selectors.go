@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 func startPodWithLabels(ctx context.Context, net *check.Network, labels map[string]string) candidate.Pod {
@@ -25,7 +26,7 @@ func startPodWithLabels(ctx context.Context, net *check.Network, labels map[stri
 func patchPodLabels(ctx context.Context, net *check.Network, pod candidate.Pod, labels string) {
 	ginkgo.GinkgoHelper()
 	patch := fmt.Sprintf(`{"metadata":{"labels":%s}}`, labels)
-	check.Must(candidate.Patch(ctx, net.Client().CoreV1().Pods(pod.Namespace), pod.Name, types.MergePatchType, patch))
+	check.Must(insist.Patch(ctx, net.Client().CoreV1().Pods(pod.Namespace), pod.Name, types.MergePatchType, patch))
 }
 
 // awaitEndpointControllers gives the endpoint controllers time to process earlier changes. It creates another Service for the given app, and

@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // loadBalancerService returns a LoadBalancer Service for the implementation to provision. It has one port, as not all
@@ -39,7 +40,7 @@ func skipUnlessDefaultBalancer(net *check.Network) {
 // needCleanupFinalizer skips a check that tells from the cleanup finalizer when a load balancer is gone, if svc does not have it.
 func needCleanupFinalizer(svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
-	if !slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
+	if !slices.Contains(svc.Finalizers, testobjects.BalancerCleanup) {
 		check.LeaveUnjudged("", "the Service has no cleanup finalizer; see %s", spec.ProxyLoadBalancerCleanupFinalizer)
 	}
 }
@@ -215,7 +216,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				now := net.Get(ctx, classed.Name)
 				Expect(now).To(check.BeAccepted())
 				Expect(check.Field(now.Service, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
-				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(testobjects.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 			}, spec.ProxyLoadBalancerClassIgnored)
 			check.Separately(func() {
 				Expect(check.Restricted(candidate.OverwrittenStatus), check.As("status.loadBalancer of a Service with loadBalancerClass %s, after an EndpointSlice is added", check.NoLoadBalancerClass).
@@ -231,7 +232,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			var seen *corev1.Service
 			kit.BalancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
 			check.Deciding(func() {
-				Expect(check.Field(seen, "metadata.finalizers")).To(ContainElement(candidate.BalancerCleanup), "finalizers of the Service when status.loadBalancer.ingress was first set")
+				Expect(check.Field(seen, "metadata.finalizers")).To(ContainElement(testobjects.BalancerCleanup), "finalizers of the Service when status.loadBalancer.ingress was first set")
 			}, spec.ProxyLoadBalancerCleanupFinalizer)
 		})
 
@@ -252,7 +253,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
 				})
-				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, wantNoResponseFrom(pods...)), served...)...)
+				net.ExpectNow(ctx, "the finalizer "+testobjects.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, wantNoResponseFrom(pods...)), served...)...)
 				net.LetGo(ctx, held.Name)
 				net.Unexpose(ctx, stays.Name)
 				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
@@ -375,7 +376,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				gone := slices.Clone(served)
 				for i, svc := range services {
 					kit.EventuallyService(ctx, net, svc, "its type becomes "+string(types[i]), func(g Gomega, now *corev1.Service) {
-						g.Expect(check.Field(now, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
+						g.Expect(check.Field(now, "metadata.finalizers")).NotTo(ContainElement(testobjects.BalancerCleanup), "finalizers")
 						g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
 					})
 					gone = append(gone, kit.ThroughBalancer(addresses[i], wantNoResponseFrom(pods...))...)

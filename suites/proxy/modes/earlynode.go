@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // earlyStartTimeout is how long a proxy that started before its Node object was complete may take to serve traffic. It allows for a proxy restart.
@@ -91,15 +92,15 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 		nodes := net.Client().CoreV1().Nodes()
 		expectServedAfterEarlyStart(ctx, net, "a Node object",
 			func(object *corev1.Node) {
-				check.Must(candidate.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
+				check.Must(insist.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
 			},
 			func(object *corev1.Node) {
 				status := object.Status
 				object.ResourceVersion, object.UID = "", ""
-				created, err := candidate.Create(ctx, nodes, object)
+				created, err := insist.Create(ctx, nodes, object)
 				check.Must(err)
 				created.Status = status
-				check.Must(candidate.SetStatus(ctx, nodes, created))
+				check.Must(insist.SetStatus(ctx, nodes, created))
 			})
 	})
 })

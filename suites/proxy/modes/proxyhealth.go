@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 var _ = ginkgo.Describe("the health of the proxy", func() {
@@ -26,7 +27,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 			}
 			patch := func(content string) {
 				ginkgo.GinkgoHelper()
-				check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, content))
+				check.Must(insist.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, content))
 			}
 			patch(kit.DrainTaint)
 			serves := check.About(spec.ProxyNodeDrainHealth, s.currentEndpointCase(node.Name))

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // proxyHealthzCases returns a case that expects the given status code from the node's /healthz, or nil if the proxy declares no /healthz on port 10256.
@@ -38,7 +39,7 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			net.Expect(ctx, "a node is added", append(proxyHealthzCases(net, node, http.StatusOK), fresh)...)
 			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
 			net.ExpectNow(ctx, "a connection is opened", held)
-			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
+			check.Must(insist.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
 			draining := proxyHealthzCases(net, node, http.StatusServiceUnavailable)
 			if draining == nil { // the proxy has no /healthz, so wait until it serves a newer Service, which gives it time to see the taint
 				draining = kit.CaughtUp(ctx, net, pods[0], check.Host(node.Name))
@@ -66,10 +67,10 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			net.Expect(ctx, "a node is added", cases(http.StatusOK)...)
 			nodes := net.Client().CoreV1().Nodes()
 			patch := func(content string) error {
-				return candidate.Patch(ctx, nodes, node.Name, types.MergePatchType, content)
+				return insist.Patch(ctx, nodes, node.Name, types.MergePatchType, content)
 			}
 			check.Must(patch(`{"metadata":{"finalizers":["conformance.example.org/hold"]}}`))
-			check.Must(candidate.Delete(ctx, nodes, node.Name, metav1.DeleteOptions{}))
+			check.Must(insist.Delete(ctx, nodes, node.Name, metav1.DeleteOptions{}))
 			net.Expect(ctx, "the node is being deleted", cases(http.StatusServiceUnavailable)...)
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name)) // stop the proxy first, because it may exit when its Node disappears
 			check.Must(patch(`{"metadata":{"finalizers":null}}`))

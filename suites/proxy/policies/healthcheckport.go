@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // wantNoHealthyResponse returns the expectation that no health check returns HTTP 200 for svc. Another Service that reuses the port may respond.
@@ -129,7 +130,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			}
 			port := svc.Spec.HealthCheckNodePort
 			net.Expect(ctx, "the Service is created", at(port, candidate.HealthCheckPath, http.StatusOK))
-			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
+			check.Must(insist.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
 			if net.Expect(ctx, "the node is about to be deleted", check.About(spec.ProxyNodeDrainHealth, at(candidate.ProxyHealthPort, "/healthz", http.StatusServiceUnavailable))...)[0] == nil {
 				check.LeaveUnjudged("", "/healthz does not show when the proxy has seen the taint")
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // setZoneLabel sets the zone label of node, or removes the label if zone is empty. Use it only on a node that the check has added.
@@ -24,7 +25,7 @@ func setZoneLabel(ctx context.Context, net *check.Network, node, zone string) {
 	if zone != "" {
 		value = fmt.Sprintf("%q", zone)
 	}
-	check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node, types.MergePatchType, `{"metadata":{"labels":{"`+corev1.LabelTopologyZone+`":`+value+`}}}`))
+	check.Must(insist.Patch(ctx, net.Client().CoreV1().Nodes(), node, types.MergePatchType, `{"metadata":{"labels":{"`+corev1.LabelTopologyZone+`":`+value+`}}}`))
 }
 
 var _ = ginkgo.Describe("the zone of a node", func() {

@@ -34,7 +34,7 @@ var loadSurvey = sync.OnceValue(func() (all []surveyedService) {
 			Services                                 []surveyedService
 		}
 	}
-	if err := yaml.UnmarshalStrict(fixtures.Survey, &file); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.Read("survey.yaml"), &file); err != nil {
 		panic(fmt.Sprintf("embedded survey.yaml: %v", err))
 	}
 	for _, p := range file.Projects {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // failure is an error in JSON form, for another process. It preserves the error types that affect a check's verdict.
@@ -17,7 +18,7 @@ func failureOf(err error) failure {
 	if err == nil {
 		return failure{}
 	}
-	return failure{candidate.AsUnavailable(err), err.Error(), candidate.IsSetupError(err)}
+	return failure{candidate.AsUnavailable(err), err.Error(), contract.IsSetupError(err)}
 }
 
 func (f *failure) err() error {
@@ -32,9 +33,9 @@ func (f *failure) err() error {
 	return nil
 }
 
-// setupError rebuilds, from its message, an error that wrapped a *candidate.SetupError in the other process.
+// setupError rebuilds, from its message, an error that wrapped a *contract.SetupError in the other process.
 type setupError string
 
 func (e setupError) Error() string { return string(e) }
 
-func (e setupError) Unwrap() error { return &candidate.SetupError{Err: errors.New(string(e))} }
+func (e setupError) Unwrap() error { return &contract.SetupError{Err: errors.New(string(e))} }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // Server serves one candidate to the workers of one run.
@@ -168,7 +169,7 @@ func (s *Server) hand(cp candidate.ControlPlane) (a leaseAnswer, handed bool) {
 	if d, ok := cp.(candidate.DataPlane); ok {
 		a.Nodes, a.ExternalAddresses = d.Nodes(), d.ExternalAddresses()
 	}
-	if lender, ok := cp.(candidate.NamespaceLender); ok {
+	if lender, ok := cp.(contract.NamespaceLender); ok {
 		a.Namespace = lender.LentNamespace()
 	}
 	s.mu.Lock()
@@ -232,7 +233,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, request any, do 
 
 func (s *Server) alive(w http.ResponseWriter, r *http.Request) {
 	var out leaseAnswer
-	if l, ok := s.take(r.PathValue("id"), false).(candidate.Living); ok {
+	if l, ok := s.take(r.PathValue("id"), false).(contract.Living); ok {
 		if err := l.Alive(r.Context()); err != nil {
 			out.failure = failureOf(err)
 		}
@@ -241,10 +242,10 @@ func (s *Server) alive(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) disturbance(w http.ResponseWriter, r *http.Request) {
-	var use candidate.Use
+	var use contract.Use
 	var evidence string
 	err := json.NewDecoder(r.Body).Decode(&use)
-	if l, ok := s.take(r.PathValue("id"), false).(candidate.Disturbable); ok && err == nil {
+	if l, ok := s.take(r.PathValue("id"), false).(contract.Disturbable); ok && err == nil {
 		evidence, err = l.Disturbance(r.Context(), use)
 	}
 	if err != nil {
@@ -360,7 +361,7 @@ func (l *leased) take(ctx context.Context, path string, request any) error {
 	return l.err()
 }
 
-// LentNamespace implements candidate.NamespaceLender.
+// LentNamespace implements contract.NamespaceLender.
 func (l *leased) LentNamespace() string { return l.Namespace }
 
 func (l *leased) Access() candidate.Access     { return l.leaseAnswer.Access }
@@ -370,7 +371,7 @@ func (l *leased) Release() {
 	_ = l.client.call(context.Background(), http.MethodDelete, "/leases/"+l.ID, nil, nil)
 }
 
-// Alive implements candidate.Living.
+// Alive implements contract.Living.
 func (l *leased) Alive(ctx context.Context) error {
 	var out leaseAnswer
 	if err := l.client.call(ctx, http.MethodPost, "/leases/"+l.ID+"/alive", nil, &out); err != nil {
@@ -379,8 +380,8 @@ func (l *leased) Alive(ctx context.Context) error {
 	return out.err()
 }
 
-// Disturbance implements candidate.Disturbable.
-func (l *leased) Disturbance(ctx context.Context, use candidate.Use) (evidence string, err error) {
+// Disturbance implements contract.Disturbable.
+func (l *leased) Disturbance(ctx context.Context, use contract.Use) (evidence string, err error) {
 	err = l.client.call(ctx, http.MethodPost, "/leases/"+l.ID+"/disturbance", use, &evidence)
 	return evidence, err
 }

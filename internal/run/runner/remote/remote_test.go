@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // stub is a candidate whose control planes remember what was asked of them.
@@ -98,7 +99,7 @@ func TestCandidateIsTheSameAcrossProcesses(t *testing.T) {
 	if a, err := cp.(candidate.ServerOwner).AnotherServer(t.Context(), map[string]bool{"Gate": true}); err != nil || a.URL != "map[Gate:true]" {
 		t.Errorf("another server: %+v, %v", a, err)
 	}
-	if err := cp.(candidate.Living).Alive(t.Context()); err == nil || err.Error() != "the proxy of 1-2 ended" {
+	if err := cp.(contract.Living).Alive(t.Context()); err == nil || err.Error() != "the proxy of 1-2 ended" {
 		t.Errorf("alive: %v", err)
 	}
 	cp.Release()

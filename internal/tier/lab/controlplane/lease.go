@@ -73,7 +73,7 @@ func (c *ControlPlane) AnotherServer(ctx context.Context, gates map[string]bool)
 	return s.Client.Access, nil
 }
 
-// Alive implements candidate.Living.
+// Alive implements contract.Living.
 func (c *ControlPlane) Alive(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

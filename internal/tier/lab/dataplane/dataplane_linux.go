@@ -16,10 +16,12 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/lab/controlplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
+	"github.com/service-conformance/conformance/internal/tier/podpool"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
@@ -42,8 +44,8 @@ type World struct {
 
 	mu                  sync.Mutex
 	externalClients     map[*Node]*network.Outside
-	externalAddressPool candidate.ExternalAddresses
-	idleClientPods      candidate.IdlePods[*pod]
+	externalAddressPool contract.ExternalAddresses
+	idleClientPods      podpool.IdlePods[*pod]
 	sourcePorts         traffic.Ports
 }
 
@@ -226,7 +228,7 @@ type dataPlane struct {
 
 	prober traffic.Prober
 
-	pods candidate.LeasedPods[*pod]
+	pods podpool.LeasedPods[*pod]
 
 	mu         sync.Mutex
 	addedNodes map[string]*Node // keyed by name; nil once the lease is released
@@ -245,7 +247,7 @@ func (d *dataPlane) Nodes() []candidate.Node {
 	return out
 }
 
-// Alive implements candidate.Living. A check may make kube-proxy exit on a node that the check added, so such an exit is not an error. A
+// Alive implements contract.Living. A check may make kube-proxy exit on a node that the check added, so such an exit is not an error. A
 // crash, or any exit of a custom proxy, is always an error.
 func (d *dataPlane) Alive(context.Context) error {
 	if err := d.cluster.Alive(); err != nil {
@@ -346,7 +348,7 @@ func (d *dataPlane) AddNode(ctx context.Context, node candidate.Node, proxy cand
 	d.mu.Unlock()
 	if released {
 		_ = n.remove(ctx) // best-effort cleanup; the caller gets the original error
-		return candidate.Node{}, candidate.ErrReleased
+		return candidate.Node{}, podpool.ErrReleased
 	}
 	return n.Described(), nil
 }

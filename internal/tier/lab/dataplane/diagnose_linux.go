@@ -12,7 +12,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // maxDiagnosisLines limits each section of Diagnose's output, so that the output fits on a screen.
@@ -26,7 +26,7 @@ func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, er
 	if err != nil {
 		return "", err
 	}
-	svc := candidate.ServiceAt(all.Items, to)
+	svc := contract.ServiceAt(all.Items, to)
 	if svc == nil {
 		fmt.Fprintf(&b, "no Service has %s\n", to)
 	} else if err := d.cluster.describeService(ctx, &b, svc); err != nil {
@@ -91,7 +91,7 @@ func printRulesScript(to netip.AddrPort, service *corev1.Service) string {
 	pattern, tracked := address.String(), fmt.Sprintf("dst=%s .*dport=%d ", address.StringExpanded(), to.Port())
 	if service != nil {
 		pattern += fmt.Sprintf("|%s/%s", service.Namespace, service.Name)
-		if !candidate.HasAddress(service, address) {
+		if !contract.HasAddress(service, address) {
 			pattern += fmt.Sprintf(`|\b%d\b`, to.Port())
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
@@ -21,7 +22,7 @@ import (
 type ProxyOptions struct {
 	// Mode is kube-proxy's mode, one of candidate.ProxyModes. Empty means the default mode.
 	Mode string
-	// Configuration is a partial KubeProxyConfiguration in YAML (see candidate.KubeProxyChanges) that applies to every
+	// Configuration is a partial KubeProxyConfiguration in YAML (see kubeproxy.ParseChanges) that applies to every
 	// kube-proxy of the lab. A check that configures its own proxy adds its changes on top.
 	Configuration string
 	// Command, if set, is a shell command that runs instead of kube-proxy in each node's network namespace. {kubeconfig}
@@ -117,7 +118,7 @@ func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []neti
 		"healthzBindAddress": fmt.Sprintf("0.0.0.0:%d", candidate.ProxyHealthPort),
 	}
 	if o.Configuration != "" {
-		changes, err := candidate.KubeProxyChanges(o.Configuration)
+		changes, err := kubeproxy.ParseChanges(o.Configuration)
 		if err != nil {
 			return nil, err
 		}

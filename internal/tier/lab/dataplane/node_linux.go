@@ -26,6 +26,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // Node is a node of the lab: a network namespace, a Node object, and a proxy.
@@ -77,7 +78,7 @@ func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidat
 // miss a zone label that the Node already has when kube-proxy starts (see the known deviations of the check proxy-topology-hints-used).
 func (n *Node) setZoneLabel(ctx context.Context) error {
 	patch := fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, n.zone)
-	err := candidate.Patch(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, types.MergePatchType, patch)
+	err := insist.Patch(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, types.MergePatchType, patch)
 	if err != nil {
 		return fmt.Errorf("label node %s: %w", n.Name, err)
 	}
@@ -108,12 +109,12 @@ func (n *Node) createObject(ctx context.Context) error {
 		status.Addresses = append(status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: a.String()})
 	}
 	nodes := n.cluster.Api.CoreV1().Nodes()
-	created, err := candidate.Create(ctx, nodes, object)
+	created, err := insist.Create(ctx, nodes, object)
 	if err != nil {
 		return fmt.Errorf("create node %s: %w", n.Name, err)
 	}
 	created.Status = status
-	if err := candidate.SetStatus(ctx, nodes, created); err != nil {
+	if err := insist.SetStatus(ctx, nodes, created); err != nil {
 		return fmt.Errorf("set the status of node %s: %w", n.Name, err)
 	}
 	return nil
@@ -294,9 +295,9 @@ func metricsShowSync(metrics string) bool {
 func (n *Node) remove(ctx context.Context) error {
 	n.StopProxy()
 	n.runTeardownCommand()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), insist.Timeout)
 	defer cancel()
-	err := candidate.Delete(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, metav1.DeleteOptions{})
+	err := insist.Delete(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, metav1.DeleteOptions{})
 	n.cluster.removeExternalClient(n)
 	n.network.Remove()
 	removeFile(n.File(".yaml"))

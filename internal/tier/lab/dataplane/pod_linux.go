@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // pod is a lab pod: a network namespace attached to its node, a backend in that namespace, and a Pod object that the
@@ -150,12 +151,12 @@ func (p *pod) createObject(ctx context.Context) error {
 		},
 	}
 	pods := p.node.cluster.Api.CoreV1().Pods(p.Namespace)
-	created, err := candidate.Create(ctx, pods, object)
+	created, err := insist.Create(ctx, pods, object)
 	if err != nil {
 		return fmt.Errorf("create pod %s: %w", p.PodName, err)
 	}
 	created.Status = p.status()
-	if err := candidate.SetStatus(ctx, pods, created); err != nil {
+	if err := insist.SetStatus(ctx, pods, created); err != nil {
 		return fmt.Errorf("set the status of pod %s: %w", p.PodName, err)
 	}
 	return nil
@@ -199,7 +200,7 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 		status = corev1.ConditionTrue
 	}
 	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":"Ready","status":%q},{"type":"ContainersReady","status":%q}]}}`, status, status)
-	err := candidate.Patch(ctx, d.cluster.Api.CoreV1().Pods(name.Namespace), name.Name, types.StrategicMergePatchType, patch, "status")
+	err := insist.Patch(ctx, d.cluster.Api.CoreV1().Pods(name.Namespace), name.Name, types.StrategicMergePatchType, patch, "status")
 	if err != nil {
 		return fmt.Errorf("set the readiness of pod %s: %w", name, err)
 	}
@@ -228,7 +229,7 @@ func (d *dataPlane) Terminate(ctx context.Context, name candidate.PodName) error
 		return err
 	}
 	grace := int64(gracePeriodSeconds)
-	err := candidate.Delete(ctx, d.cluster.Api.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
+	err := insist.Delete(ctx, d.cluster.Api.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
 	if err != nil {
 		return fmt.Errorf("delete pod %s: %w", name, err)
 	}
@@ -281,10 +282,10 @@ func (p *pod) remove(ctx context.Context) error {
 	if p.Outside {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), insist.Timeout)
 	defer cancel()
 	zero := int64(0)
-	err := candidate.Delete(ctx, p.node.cluster.Api.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
+	err := insist.Delete(ctx, p.node.cluster.Api.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("delete pod %s: %w", p.PodName, err)
 	}

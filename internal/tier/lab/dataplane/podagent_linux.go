@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // kubeletSimulator acts as the scheduler and kubelets for Pods that users create in a persistent lab. It binds each Pod to a
@@ -301,6 +302,6 @@ const clientPodsNamespaceName = "conformance-clients"
 // MakeClientsNamespace creates a namespace for the shared client pods, to keep them out of the user's namespaces.
 func (w *World) MakeClientsNamespace(ctx context.Context) error {
 	w.clientPodNamespace = clientPodsNamespaceName
-	_, err := candidate.Create(ctx, w.Api.CoreV1().Namespaces(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: clientPodsNamespaceName}})
+	_, err := insist.Create(ctx, w.Api.CoreV1().Namespaces(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: clientPodsNamespaceName}})
 	return err
 }

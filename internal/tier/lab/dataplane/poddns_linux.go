@@ -15,8 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // The namespace and name of the cluster DNS Service, as in kubeadm (cmd/kubeadm/app/phases/addons/dns/manifests.go).
@@ -62,7 +62,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	if beyond := address.Next(); r.Contains(beyond) { // the last address of a range cannot be allocated, so in a small range let the server choose
 		service.Spec.ClusterIP = address.String()
 	}
-	created, err := candidate.Create(ctx, w.Api.CoreV1().Services(dnsNamespace), service)
+	created, err := insist.Create(ctx, w.Api.CoreV1().Services(dnsNamespace), service)
 	if err != nil {
 		return "", err
 	}
@@ -72,7 +72,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	}
 	port := int32(programs.DNSPort)
 	names := []string{"dns", "dns-tcp"}
-	_, err = candidate.Create(ctx, w.Api.DiscoveryV1().EndpointSlices(dnsNamespace), &discoveryv1.EndpointSlice{
+	_, err = insist.Create(ctx, w.Api.DiscoveryV1().EndpointSlices(dnsNamespace), &discoveryv1.EndpointSlice{
 		ObjectMeta:  metav1.ObjectMeta{Name: dnsServiceName, Namespace: dnsNamespace, Labels: map[string]string{discoveryv1.LabelServiceName: dnsServiceName}},
 		AddressType: family,
 		Endpoints:   []discoveryv1.Endpoint{{Addresses: []string{w.Server.Reach.String()}, Conditions: discoveryv1.EndpointConditions{Ready: &yes}}},

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // ServiceController provisions load balancers. It is the service controller of k8s.io/cloud-provider with a fake cloud. Kubernetes publishes
@@ -104,7 +104,7 @@ func (c *cloud) EnsureLoadBalancer(_ context.Context, _ string, svc *v1.Service,
 // requested returns the only address that a Service can get in its primary IP family, if there is one.
 func (c *cloud) requested(svc *v1.Service) netip.Addr {
 	family := svc.Spec.IPFamilies[0]
-	if _, ok := svc.Annotations["` + candidate.SingleAddressPoolAnnotation + `"]; ok {
+	if _, ok := svc.Annotations["` + testobjects.SingleAddressPoolAnnotation + `"]; ok {
 		return c.single[family]
 	}
 	// Only an address that was handed out before, so that the next new one is always free.

@@ -18,11 +18,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/run/runner/remote"
 	"github.com/service-conformance/conformance/internal/tier/lab"
 	"github.com/service-conformance/conformance/internal/tier/lab/controlplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
@@ -140,17 +141,17 @@ func (c *controlServer) endSession(server *remote.Server, events chan sessionEve
 
 // removeNamespaces deletes all namespaces that runs created. It also clears Service finalizers, which would block the deletion.
 func (c *controlServer) removeNamespaces(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, candidate.InsistTimeout)
+	ctx, cancel := context.WithTimeout(ctx, insist.Timeout)
 	defer cancel()
 	core := c.cluster.Api.CoreV1()
-	left, err := core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	left, err := core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: testobjects.RunLabel})
 	if err != nil {
 		return err
 	}
 	var errs []error
 	for _, ns := range left.Items {
 		if ns.DeletionTimestamp == nil {
-			errs = append(errs, candidate.Delete(ctx, core.Namespaces(), ns.Name, metav1.DeleteOptions{}))
+			errs = append(errs, insist.Delete(ctx, core.Namespaces(), ns.Name, metav1.DeleteOptions{}))
 		}
 		services, err := core.Services(ns.Name).List(ctx, metav1.ListOptions{})
 		if err != nil {
@@ -159,7 +160,7 @@ func (c *controlServer) removeNamespaces(ctx context.Context) error {
 		}
 		for _, s := range services.Items {
 			if len(s.Finalizers) > 0 {
-				errs = append(errs, candidate.Patch(ctx, core.Services(ns.Name), s.Name, types.MergePatchType, `{"metadata":{"finalizers":null}}`))
+				errs = append(errs, insist.Patch(ctx, core.Services(ns.Name), s.Name, types.MergePatchType, `{"metadata":{"finalizers":null}}`))
 			}
 		}
 	}

@@ -6,8 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 	"github.com/service-conformance/conformance/internal/tier/reference/rule"
 )
@@ -95,7 +95,7 @@ var packetMatchingFaults = []faultEdit{
 		spec.ProxyHostPortsHidden), func(b *book) {
 		isTreatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
 			for t := range c.programmed.destinationsByTarget {
-				if t.address == c.To.Addr() && candidate.IsExternal(t.address) {
+				if t.address == c.To.Addr() && contract.IsExternal(t.address) {
 					return true
 				}
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/tier/reference/rulebook"
 )
 
@@ -76,7 +77,7 @@ func (n *Node) isIPVSMode() bool     { return n.config.Mode == "ipvs" }
 
 // explicitlyListsLoopback reports whether the address is a loopback address that nodePortAddresses covers, not counting /0 CIDRs.
 func (n *Node) explicitlyListsLoopback(a netip.Addr) bool {
-	return a.IsLoopback() && slices.ContainsFunc(candidate.NodePortCIDRs(n.config.NodePortAddresses), func(p netip.Prefix) bool {
+	return a.IsLoopback() && slices.ContainsFunc(kubeproxy.NodePortCIDRs(n.config.NodePortAddresses), func(p netip.Prefix) bool {
 		return p.Bits() > 0 && p.Contains(a)
 	})
 }
@@ -90,7 +91,7 @@ var (
 		case len(allowed) == 0:
 			return servesNodePortsByDefault.In(n.book).Do(n, a)
 		}
-		return slices.ContainsFunc(candidate.NodePortCIDRs(allowed, n.Addresses...), func(p netip.Prefix) bool { return p.Contains(a) })
+		return slices.ContainsFunc(kubeproxy.NodePortCIDRs(allowed, n.Addresses...), func(p netip.Prefix) bool { return p.Contains(a) })
 	}, spec.ProxyNodePortAddresses, spec.ProxyNodePortLoopbackDeclared, spec.ProxyNftablesNodePortsPrimary, spec.ProxyLocalhostNodePorts)
 
 	// In nftables mode, a loopback address serves TCP node ports if nodePortAddresses includes it explicitly, unless the feature gate below is set to false.

@@ -1,4 +1,4 @@
-package candidate
+package kubeproxy
 
 import (
 	"cmp"
@@ -7,20 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Misconfiguration is a service proxy setting that violates a requirement. It explains why a check fails; the check still counts as failed.
-type Misconfiguration struct {
-	Requirement spec.ID `json:"requirement"`
-	// From is the kind of client that is affected, such as "pod", spelled as in a known-deviations file. Empty means all clients.
-	From string `json:"from,omitempty"`
-	// Explanation names the setting, its effect and the fix.
-	Explanation string `json:"explanation"`
-}
-
-// KubeProxyTraffic holds the settings of kube-proxy that decide which traffic it treats as internal, masquerades, or serves on node ports.
-type KubeProxyTraffic struct {
+// Traffic holds the settings of kube-proxy that decide which traffic it treats as internal, masquerades, or serves on node ports.
+type Traffic struct {
 	ClusterCIDR       string   `json:"clusterCIDR"`
 	DetectLocalMode   string   `json:"detectLocalMode"`
 	NodePortAddresses []string `json:"nodePortAddresses"`
@@ -34,33 +26,33 @@ type KubeProxyTraffic struct {
 
 // Misconfigurations returns the requirements that these settings violate, given the kube-proxy mode, the Service CIDRs and the nodes. podCIDRs
 // maps each node name to its spec.podCIDRs.
-func (t *KubeProxyTraffic) Misconfigurations(mode string, serviceCIDRs []netip.Prefix, nodes []Node, podCIDRs map[string][]string) (all []Misconfiguration) {
+func (t *Traffic) Misconfigurations(mode string, serviceCIDRs []netip.Prefix, nodes []candidate.Node, podCIDRs map[string][]string) (all []candidate.Misconfiguration) {
 	for _, cidr := range serviceCIDRs {
 		// IPVS mode is exempt, because it uses local traffic detection only for masquerading.
-		if missing := t.whyPodsAreNotDetected(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != IPVS {
-			all = append(all, Misconfiguration{spec.ProxyExternalLocalFromCluster, "pod", "kube-proxy treats traffic from pods as external, because " + missing})
+		if missing := t.whyPodsAreNotDetected(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != candidate.IPVS {
+			all = append(all, candidate.Misconfiguration{Requirement: spec.ProxyExternalLocalFromCluster, From: "pod", Explanation: "kube-proxy treats traffic from pods as external, because " + missing})
 		}
 		for _, node := range nodes {
 			if a := firstAddressOfFamily(node.Addresses, cidr.Addr()); a.IsValid() && !t.servesNodePortsOn(a) {
-				all = append(all, Misconfiguration{spec.ProxyNodePortReachable, "", fmt.Sprintf(
+				all = append(all, candidate.Misconfiguration{Requirement: spec.ProxyNodePortReachable, Explanation: fmt.Sprintf(
 					"kube-proxy's nodePortAddresses (%s) do not include %s, the address of node %s", strings.Join(t.NodePortAddresses, ", "), a, node.Name)})
 				break
 			}
 		}
 	}
-	section, masqueradeAll := IPTables, t.IPTables.MasqueradeAll // IPVS mode also uses iptables.masqueradeAll
-	if mode == NFTables {
-		section, masqueradeAll = NFTables, t.NFTables.MasqueradeAll
+	section, masqueradeAll := candidate.IPTables, t.IPTables.MasqueradeAll // IPVS mode also uses iptables.masqueradeAll
+	if mode == candidate.NFTables {
+		section, masqueradeAll = candidate.NFTables, t.NFTables.MasqueradeAll
 	}
 	if masqueradeAll {
-		all = append(all, Misconfiguration{spec.ProxyClientAddressKept, "", "kube-proxy replaces every source IP, because " + section + ".masqueradeAll is true"})
+		all = append(all, candidate.Misconfiguration{Requirement: spec.ProxyClientAddressKept, Explanation: "kube-proxy replaces every source IP, because " + section + ".masqueradeAll is true"})
 	}
 	return all
 }
 
 // whyPodsAreNotDetected says why kube-proxy cannot recognize pods in the IP family of the given address, or returns ""
 // (getLocalDetectors in cmd/kube-proxy/app/server_linux.go, v1.37.1).
-func (t *KubeProxyTraffic) whyPodsAreNotDetected(like netip.Addr, nodes []Node, podCIDRs map[string][]string) string {
+func (t *Traffic) whyPodsAreNotDetected(like netip.Addr, nodes []candidate.Node, podCIDRs map[string][]string) string {
 	family := map[bool]string{true: "IPv4", false: "IPv6"}[like.Is4()]
 	covers := func(text string) bool {
 		cidr, err := netip.ParsePrefix(strings.TrimSpace(text))
@@ -83,7 +75,7 @@ func (t *KubeProxyTraffic) whyPodsAreNotDetected(like netip.Addr, nodes []Node, 
 
 // servesNodePortsOn reports whether nodePortAddresses covers the primary IP of a node. An IP family that it does not mention is
 // unrestricted (NewNodePortAddresses in pkg/proxy/util/nodeport_addresses.go, v1.37.1).
-func (t *KubeProxyTraffic) servesNodePortsOn(primary netip.Addr) bool {
+func (t *Traffic) servesNodePortsOn(primary netip.Addr) bool {
 	cidrs := slices.DeleteFunc(NodePortCIDRs(t.NodePortAddresses, primary), func(cidr netip.Prefix) bool { return cidr.Addr().Is4() != primary.Is4() })
 	return len(cidrs) == 0 || slices.ContainsFunc(cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(primary) })
 }

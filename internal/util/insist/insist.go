@@ -1,4 +1,5 @@
-package candidate
+// Package insist sends API requests that must succeed, and repeats them after the errors of a busy server.
+package insist
 
 import (
 	"context"
@@ -17,9 +18,9 @@ import (
 
 var retryBackoff = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 6}
 
-// Insist calls the function request up to six times, while it fails with a transient error (GaveUp or QuotaConflict), and returns the last
+// Do calls the function request up to six times, while it fails with a transient error (GaveUp or QuotaConflict), and returns the last
 // error. A busy server times out a write after 30 seconds (504) but may still carry it out, so isRetry is set on each retry.
-func Insist(ctx context.Context, request func(isRetry bool) error) error {
+func Do(ctx context.Context, request func(isRetry bool) error) error {
 	isRetry := false
 	return retry.OnError(retryBackoff, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
 		defer func() { isRetry = true }()
@@ -27,17 +28,18 @@ func Insist(ctx context.Context, request func(isRetry bool) error) error {
 	})
 }
 
-// InsistTimeout is the timeout for a request that must complete even after the run is interrupted. It leaves time for one retry.
-const InsistTimeout = 75 * time.Second
+// Timeout is the timeout for a request that must complete even after the run is interrupted. It leaves time for one retry.
+const Timeout = 75 * time.Second
 
-type createAndGetClient[T any] interface {
+// Creator is a typed client that can create and get objects.
+type Creator[T any] interface {
 	Create(context.Context, T, metav1.CreateOptions) (T, error)
 	Get(context.Context, string, metav1.GetOptions) (T, error)
 }
 
 // Create creates an object, retrying transient errors, and returns it as stored. No other client may use the same name.
-func Create[T metav1.Object](ctx context.Context, client createAndGetClient[T], object T) (stored T, err error) {
-	err = Insist(ctx, func(isRetry bool) error {
+func Create[T metav1.Object](ctx context.Context, client Creator[T], object T) (stored T, err error) {
+	err = Do(ctx, func(isRetry bool) error {
 		stored, err = client.Create(ctx, object, metav1.CreateOptions{})
 		if isRetry && apierrors.IsAlreadyExists(err) {
 			stored, err = client.Get(ctx, object.GetName(), metav1.GetOptions{})
@@ -51,7 +53,7 @@ func Create[T metav1.Object](ctx context.Context, client createAndGetClient[T], 
 func SetStatus[T metav1.Object](ctx context.Context, client interface {
 	UpdateStatus(context.Context, T, metav1.UpdateOptions) (T, error)
 }, object T) error {
-	return Insist(ctx, func(isRetry bool) error {
+	return Do(ctx, func(isRetry bool) error {
 		if isRetry {
 			object.SetResourceVersion("") // update unconditionally, because the earlier try may have taken effect
 		}
@@ -65,7 +67,7 @@ func Update[T metav1.Object](ctx context.Context, client interface {
 	Update(context.Context, T, metav1.UpdateOptions) (T, error)
 }, object T) (stored T, err error) {
 	object.SetResourceVersion("")
-	err = Insist(ctx, func(bool) error {
+	err = Do(ctx, func(bool) error {
 		stored, err = client.Update(ctx, object, metav1.UpdateOptions{})
 		return err
 	})
@@ -76,7 +78,7 @@ func Update[T metav1.Object](ctx context.Context, client interface {
 func Patch[T any](ctx context.Context, client interface {
 	Patch(context.Context, string, types.PatchType, []byte, metav1.PatchOptions, ...string) (T, error)
 }, name string, kind types.PatchType, patch string, subresources ...string) error {
-	return Insist(ctx, func(bool) error {
+	return Do(ctx, func(bool) error {
 		_, err := client.Patch(ctx, name, kind, []byte(patch), metav1.PatchOptions{}, subresources...)
 		return err
 	})
@@ -86,7 +88,7 @@ func Patch[T any](ctx context.Context, client interface {
 func Delete(ctx context.Context, client interface {
 	Delete(context.Context, string, metav1.DeleteOptions) error
 }, name string, options metav1.DeleteOptions) error {
-	return Insist(ctx, func(isRetry bool) error {
+	return Do(ctx, func(isRetry bool) error {
 		err := client.Delete(ctx, name, options)
 		if isRetry && apierrors.IsNotFound(err) {
 			return nil

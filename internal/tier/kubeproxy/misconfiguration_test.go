@@ -1,4 +1,4 @@
-package candidate
+package kubeproxy
 
 import (
 	"fmt"
@@ -6,12 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
 func TestSettingsThatBreakARequirement(t *testing.T) {
 	services := []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16"), netip.MustParsePrefix("fd00:96::/112")}
-	nodes := []Node{{Name: "a", Addresses: []netip.Addr{netip.MustParseAddr("fd00::2"), netip.MustParseAddr("192.0.2.2")}}}
+	nodes := []candidate.Node{{Name: "a", Addresses: []netip.Addr{netip.MustParseAddr("fd00::2"), netip.MustParseAddr("192.0.2.2")}}}
 	const both = "clusterCIDR: 10.244.0.0/16,fd00:244::/56\n"
 	for _, c := range []struct {
 		text        string
@@ -31,7 +32,7 @@ func TestSettingsThatBreakARequirement(t *testing.T) {
 		{both + "nodePortAddresses: [10.0.0.0/8]", spec.ProxyNodePortReachable, "nodePortAddresses (10.0.0.0/8) do not include 192.0.2.2"},
 		{both + "mode: nftables\nnftables: {masqueradeAll: true}", spec.ProxyClientAddressKept, "nftables.masqueradeAll"},
 	} {
-		p, err := ParseKubeProxyConfiguration(c.text)
+		p, err := ParseConfiguration(c.text)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,5 @@
-package spec
+// Package sixbehaviors has the groups of requirements that every summary reports on.
+package sixbehaviors
 
 import (
 	"fmt"
@@ -9,13 +10,14 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Behavior is a named group of requirements, such as those on session affinity, for which the summary of a run shows a single result.
 type Behavior struct {
 	Name string `json:"name"`
 	// DefinedBy lists the requirements that must all have a conclusive result for the behavior to pass.
-	DefinedBy []ID `json:"definedBy"`
+	DefinedBy []spec.ID `json:"definedBy"`
 	// Requirements are globs for further requirements that count toward the behavior.
 	Requirements []string `json:"requirements"`
 	// Except are globs for requirements that match Requirements, but count toward another behavior.
@@ -25,22 +27,22 @@ type Behavior struct {
 }
 
 // FailedByRefusal reports whether the behavior fails when the checks of requirement id see a valid request rejected.
-func (b *Behavior) FailedByRefusal(id ID) bool {
-	return slices.ContainsFunc(b.FailedByRefusalOf, func(glob string) bool { return Glob(glob)(string(id)) })
+func (b *Behavior) FailedByRefusal(id spec.ID) bool {
+	return slices.ContainsFunc(b.FailedByRefusalOf, func(glob string) bool { return spec.Glob(glob)(string(id)) })
 }
 
 // Includes reports whether a requirement counts toward the behavior.
-func (b *Behavior) Includes(id ID) bool {
+func (b *Behavior) Includes(id spec.ID) bool {
 	matches := func(glob string) bool {
 		prefix, _, _ := strings.Cut(glob, "*")
-		return strings.HasPrefix(string(id), prefix) && Glob(glob)(string(id))
+		return strings.HasPrefix(string(id), prefix) && spec.Glob(glob)(string(id))
 	}
 	return slices.Contains(b.DefinedBy, id) || slices.ContainsFunc(b.Requirements, matches) && !slices.ContainsFunc(b.Except, matches)
 }
 
-// BehaviorOf returns the name of the behavior that a requirement counts toward, or "".
-func BehaviorOf(id ID) string {
-	for _, b := range Behaviors() {
+// Of returns the name of the behavior that a requirement counts toward, or "".
+func Of(id spec.ID) string {
+	for _, b := range All() {
 		if b.Includes(id) {
 			return b.Name
 		}
@@ -48,21 +50,21 @@ func BehaviorOf(id ID) string {
 	return ""
 }
 
-// Behaviors returns the behaviors of fixtures/behaviors.yaml. Callers must not modify them.
-func Behaviors() []Behavior { return embeddedBehaviors() }
+// All returns the behaviors of fixtures/behaviors.yaml. Callers must not modify them.
+func All() []Behavior { return embeddedBehaviors() }
 
 var embeddedBehaviors = sync.OnceValue(func() (all []Behavior) {
-	if err := yaml.UnmarshalStrict(fixtures.Behaviors, &all); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.Read("behaviors.yaml"), &all); err != nil {
 		panic(fmt.Sprintf("embedded behaviors.yaml: %v", err))
 	}
 	return all
 })
 
-// BehaviorNamed returns the behavior with the given name, or nil. The name may have spaces instead of hyphens, as summaries print it.
-func BehaviorNamed(name string) *Behavior {
-	for i, b := range Behaviors() {
+// Named returns the behavior with the given name, or nil. The name may have spaces instead of hyphens, as summaries print it.
+func Named(name string) *Behavior {
+	for i, b := range All() {
 		if len(name) == len(b.Name) && strings.ReplaceAll(name, " ", "-") == b.Name {
-			return &Behaviors()[i]
+			return &All()[i]
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package candidate
+package testobjects
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package candidate
+package insist
 
 import (
 	"context"
@@ -47,7 +47,7 @@ func TestInsist(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) { // a fake clock skips the retry delays
 			var again []bool
-			err := Insist(t.Context(), func(a bool) error {
+			err := Do(t.Context(), func(a bool) error {
 				again = append(again, a)
 				return c.answers[min(len(again), len(c.answers))-1]
 			})
@@ -63,7 +63,7 @@ func TestInsist(t *testing.T) {
 func TestInsistEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	asked := 0
-	err := Insist(ctx, func(bool) error {
+	err := Do(ctx, func(bool) error {
 		asked++
 		cancel()
 		return apierrors.NewTimeoutError("gave it up", 0)
@@ -182,7 +182,7 @@ func TestGaveUpByBreakingOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = Insist(t.Context(), func(bool) error {
+	err = Do(t.Context(), func(bool) error {
 		return client.CoreV1().Pods("ns").Delete(t.Context(), "a", metav1.DeleteOptions{})
 	})
 	if err != nil || asked != 2 {

@@ -1,4 +1,5 @@
-package candidate
+// Package podpool keeps track of the pods that a tier starts for checks, and of those that wait for reuse.
+package podpool
 
 import (
 	"errors"
@@ -6,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // LeasedPods tracks the pods of the check that has leased a DataPlane: those from StartPod, and the shared ones from
@@ -13,33 +16,37 @@ import (
 type LeasedPods[P any] struct {
 	mu                      sync.Mutex
 	isReleased              bool
-	startedPods, sharedPods map[PodName]P
+	startedPods, sharedPods map[candidate.PodName]P
 }
 
 // ErrReleased is returned when a data plane is asked to start or lend something after Release.
 var ErrReleased = errors.New("the data plane was released")
 
 // AddOwn adds a pod that the check has started or is starting. The only error is ErrReleased.
-func (l *LeasedPods[P]) AddOwn(name PodName, pod P) error { return l.add(&l.startedPods, name, pod) }
+func (l *LeasedPods[P]) AddOwn(name candidate.PodName, pod P) error {
+	return l.add(&l.startedPods, name, pod)
+}
 
 // AddLent adds a shared pod that the check got from LendPod. The only error is ErrReleased.
-func (l *LeasedPods[P]) AddLent(name PodName, pod P) error { return l.add(&l.sharedPods, name, pod) }
+func (l *LeasedPods[P]) AddLent(name candidate.PodName, pod P) error {
+	return l.add(&l.sharedPods, name, pod)
+}
 
-func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
+func (l *LeasedPods[P]) add(to *map[candidate.PodName]P, name candidate.PodName, pod P) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.isReleased {
 		return ErrReleased
 	}
 	if *to == nil {
-		*to = map[PodName]P{}
+		*to = map[candidate.PodName]P{}
 	}
 	(*to)[name] = pod
 	return nil
 }
 
 // Own returns the named pod if the check has started it, and otherwise an error. A check may change only pods that it has started.
-func (l *LeasedPods[P]) Own(name PodName) (P, error) {
+func (l *LeasedPods[P]) Own(name candidate.PodName) (P, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	pod, found := l.startedPods[name]
@@ -50,7 +57,7 @@ func (l *LeasedPods[P]) Own(name PodName) (P, error) {
 }
 
 // Sender returns the named pod if the check may send traffic from it, that is, if it came from StartPod or LendPod.
-func (l *LeasedPods[P]) Sender(name PodName) (P, error) {
+func (l *LeasedPods[P]) Sender(name candidate.PodName) (P, error) {
 	l.mu.Lock()
 	pod, found := l.sharedPods[name]
 	l.mu.Unlock()
@@ -61,7 +68,7 @@ func (l *LeasedPods[P]) Sender(name PodName) (P, error) {
 }
 
 // Forget stops tracking a pod that the check has started and then removed.
-func (l *LeasedPods[P]) Forget(name PodName) {
+func (l *LeasedPods[P]) Forget(name candidate.PodName) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.startedPods, name)

@@ -1,4 +1,5 @@
-package spec
+// Package publications identifies the embedded catalogue, and lists the catalogues that were published.
+package publications
 
 import (
 	"fmt"
@@ -24,8 +25,8 @@ type Publication struct {
 // Publications returns the published catalogues, oldest first.
 func Publications() []Publication { return slices.Clone(embeddedPublications()) }
 
-// Published returns the publication whose catalogue has the given digest, or nil. Safe for concurrent use.
-func Published(digest string) *Publication {
+// Find returns the publication whose catalogue has the given digest, or nil. Safe for concurrent use.
+func Find(digest string) *Publication {
 	all := embeddedPublications()
 	i := slices.IndexFunc(all, func(p Publication) bool { return p.Digest == digest })
 	if i < 0 {
@@ -35,7 +36,7 @@ func Published(digest string) *Publication {
 }
 
 var embeddedPublications = sync.OnceValue(func() (all []Publication) {
-	if err := yaml.Unmarshal(fixtures.Publications, &all); err != nil {
+	if err := yaml.Unmarshal(fixtures.Read("publications.yaml"), &all); err != nil {
 		panic(fmt.Sprintf("embedded publications: %v", err))
 	}
 	return all

@@ -1,4 +1,4 @@
-package candidate
+package contract
 
 // Limits on what one check may use at a time on a two-node cluster.
 const (

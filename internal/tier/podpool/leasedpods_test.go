@@ -1,20 +1,22 @@
-package candidate
+package podpool
 
 import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 func TestLeasedPodsAreSentFromAndChangedByTheirLease(t *testing.T) {
 	var pods LeasedPods[string]
-	own, lent, unknown := PodName{Name: "own"}, PodName{Name: "lent"}, PodName{Name: "strange"}
+	own, lent, unknown := candidate.PodName{Name: "own"}, candidate.PodName{Name: "lent"}, candidate.PodName{Name: "strange"}
 	if err := errors.Join(pods.AddOwn(own, "a"), pods.AddLent(lent, "b")); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		find func(PodName) (string, error)
-		name PodName
+		find func(candidate.PodName) (string, error)
+		name candidate.PodName
 		want string // empty if the pod must not be found
 	}{
 		{pods.Own, own, "a"}, {pods.Own, lent, ""}, {pods.Own, unknown, ""},
@@ -36,7 +38,7 @@ func TestLeasedPodsAreSentFromAndChangedByTheirLease(t *testing.T) {
 
 func TestReleasedLeasesTakeNoPods(t *testing.T) {
 	var pods LeasedPods[string]
-	name := PodName{Name: "pod"}
+	name := candidate.PodName{Name: "pod"}
 	if err := errors.Join(pods.AddOwn(name, "a"), pods.AddLent(name, "b")); err != nil {
 		t.Fatal(err)
 	}

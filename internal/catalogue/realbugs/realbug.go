@@ -1,4 +1,5 @@
-package spec
+// Package realbugs has the public bug reports, and the requirements that they break.
+package realbugs
 
 import (
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // BugClass says how well the checks cover a public bug report. The classes are model-labelled; docs/contributing/public-bugs.md defines them.
@@ -47,7 +49,7 @@ type RealBug struct {
 	Issue string `yaml:"issue"`
 	About string `yaml:"about"`
 	// Requirements are the requirements that the bug violates.
-	Requirements []ID `yaml:"requirements"`
+	Requirements []spec.ID `yaml:"requirements"`
 	// Fault names the most similar injectable bug of the reference implementation, if any. The two match only if Class is BugSameTrigger.
 	Fault string   `yaml:"fault"`
 	Class BugClass `yaml:"class"`
@@ -67,8 +69,8 @@ func (b *RealBug) URL() string {
 }
 
 // RealBugs returns the distinct Service bugs that violate requirement id, whether or not a check catches them. Safe for concurrent use.
-func RealBugs(id ID) (found []RealBug) {
-	for _, b := range AllRealBugs() {
+func RealBugs(id spec.ID) (found []RealBug) {
+	for _, b := range All() {
 		if b.Class.Counted() && slices.Contains(b.Requirements, id) {
 			found = append(found, b)
 		}
@@ -76,11 +78,11 @@ func RealBugs(id ID) (found []RealBug) {
 	return found
 }
 
-// AllRealBugs returns all public bug reports, in file order. Callers must not modify them. Safe for concurrent use.
-func AllRealBugs() []RealBug { return embeddedRealBugs() }
+// All returns all public bug reports, in file order. Callers must not modify them. Safe for concurrent use.
+func All() []RealBug { return embeddedRealBugs() }
 
 var embeddedRealBugs = sync.OnceValue(func() (all []RealBug) {
-	if err := yaml.UnmarshalStrict(fixtures.RealBugs, &all); err != nil {
+	if err := yaml.UnmarshalStrict(fixtures.Read("realbugs.yaml"), &all); err != nil {
 		panic(fmt.Sprintf("embedded bugs: %v", err))
 	}
 	return all

@@ -1,8 +1,10 @@
-package candidate
+package kubeproxy
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // A file that changes nothing, or sets a field that is set automatically for the test nodes, must get a clear error.
@@ -16,18 +18,18 @@ func TestChangesOfKubeProxyAreThoseThatAUserMayMake(t *testing.T) {
 		head + "mode: ipvs":                     "mode is set by --proxy-mode",
 		"clusterCIDR: 10.0.0.0/8\nipvs: {a: b}": "clusterCIDR is set automatically for the test nodes",
 	} {
-		if _, err := KubeProxyChanges(text); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ParseChanges(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
-	changes, err := KubeProxyChanges(head + "nodePortAddresses: [primary]")
+	changes, err := ParseChanges(head + "nodePortAddresses: [primary]")
 	if err != nil || len(changes) != 1 {
 		t.Errorf("a file with a head: %v, %v", changes, err)
 	}
 }
 
 func TestTheDefaultModeDependsOnTheVersion(t *testing.T) {
-	for _, c := range [][3]string{{"", "v1.39.4", IPTables}, {"", "", IPTables}, {"", "v1.40.0-eksbuild.1", NFTables}, {IPTables, "v1.40.0", IPTables}} {
+	for _, c := range [][3]string{{"", "v1.39.4", candidate.IPTables}, {"", "", candidate.IPTables}, {"", "v1.40.0-eksbuild.1", candidate.NFTables}, {candidate.IPTables, "v1.40.0", candidate.IPTables}} {
 		if got := (&KubeProxyConfiguration{Mode: c[0]}).ModeOf(c[1]); got != c[2] {
 			t.Errorf("mode %q in %q: %s, want %s", c[0], c[1], got, c[2])
 		}

@@ -1,4 +1,5 @@
-package candidate
+// Package kubeproxy reads the configuration of kube-proxy, and derives what it declares and which requirements it breaks.
+package kubeproxy
 
 import (
 	"cmp"
@@ -10,6 +11,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -29,11 +31,11 @@ type KubeProxyConfiguration struct {
 	} `json:"conntrack"`
 	FeatureGates map[string]bool `json:"featureGates"`
 	// Traffic holds more top-level fields of the configuration file, which are unmarshaled separately.
-	Traffic KubeProxyTraffic `json:"-"`
+	Traffic Traffic `json:"-"`
 }
 
-// ParseKubeProxyConfiguration parses a kube-proxy configuration file. It ignores fields that the struct lacks.
-func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
+// ParseConfiguration parses a kube-proxy configuration file. It ignores fields that the struct lacks.
+func ParseConfiguration(text string) (*KubeProxyConfiguration, error) {
 	var p KubeProxyConfiguration
 	if err := cmp.Or(yaml.Unmarshal([]byte(text), &p), yaml.Unmarshal([]byte(text), &p.Traffic)); err != nil {
 		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)
@@ -44,9 +46,9 @@ func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 // ModeOf returns the mode in which the given version of kube-proxy runs with this configuration. The default changes in 1.40 (KEP-5343).
 func (p *KubeProxyConfiguration) ModeOf(version string) string {
 	if v, err := spec.ParseVersion(version); err == nil && v.Minor >= 40 {
-		return cmp.Or(p.Mode, NFTables)
+		return cmp.Or(p.Mode, candidate.NFTables)
 	}
-	return cmp.Or(p.Mode, IPTables)
+	return cmp.Or(p.Mode, candidate.IPTables)
 }
 
 // reservedFieldFlags lists the fields that the test environment (the tier) controls. Each value is the flag that a user can pass instead, or "".
@@ -54,9 +56,9 @@ var reservedFieldFlags = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }
 
-// KubeProxyChanges parses a partial KubeProxyConfiguration that overrides the test environment's. It rejects the fields that the
+// ParseChanges parses a partial KubeProxyConfiguration that overrides the test environment's. It rejects the fields that the
 // environment must set itself, and leaves the validation of all others to kube-proxy.
-func KubeProxyChanges(text string) (map[string]any, error) {
+func ParseChanges(text string) (map[string]any, error) {
 	var changes map[string]any
 	if err := yaml.Unmarshal([]byte(text), &changes); err != nil {
 		return nil, fmt.Errorf("invalid YAML: %w", err)
@@ -87,17 +89,17 @@ func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]s
 	return p.DeclarationsOf(mode, "")
 }
 
-// DeclarationsOf returns the KubeProxyDeclarations of the given proxy mode, adjusted to this configuration and kube-proxy version. It omits a
+// DeclarationsOf returns the Declarations of the given proxy mode, adjusted to this configuration and kube-proxy version. It omits a
 // declaration whose value cannot be derived from the configuration and the version.
 func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.Declarable]string {
-	d := maps.Clone(KubeProxyDeclarations(mode))
+	d := maps.Clone(Declarations(mode))
 	if !defaultHealthzAddresses[p.HealthzBindAddress] {
 		delete(d, spec.ProxyHealth)
 	}
 	switch local := p.IPTables.LocalhostNodePorts; {
-	case mode == IPTables && (local != nil && !*local || !p.iptablesServesLoopback()):
+	case mode == candidate.IPTables && (local != nil && !*local || !p.iptablesServesLoopback()):
 		d[spec.NodePortLoopback] = "not-served"
-	case mode == NFTables && p.listsLoopbackExplicitly():
+	case mode == candidate.NFTables && p.listsLoopbackExplicitly():
 		enabled, set := p.FeatureGates["KubeProxyNFTablesLocalhostNodePorts"]
 		v, err := spec.ParseVersion(version)
 		if !set && err != nil {
@@ -105,7 +107,7 @@ func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.D
 		} else if enabled || !set && v.Minor >= 38 { // the gate is on by default since 1.38
 			d[spec.NodePortLoopback] = "served"
 		}
-	case mode == IPVS && len(p.NodePortAddresses) > 0:
+	case mode == candidate.IPVS && len(p.NodePortAddresses) > 0:
 		delete(d, spec.NodePortLoopback)
 	}
 	return d

@@ -1,4 +1,4 @@
-package candidate
+package contract
 
 import "errors"
 
@@ -14,3 +14,6 @@ func IsSetupError(err error) bool {
 	_, ok := errors.AsType[*SetupError](err)
 	return ok
 }
+
+// SetupFailed appears in the reason of every check that is unknown because the run's own setup failed.
+const SetupFailed = "test setup failed: "

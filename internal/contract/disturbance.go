@@ -1,11 +1,8 @@
-package candidate
+package contract
 
 import (
 	"context"
-	"slices"
 	"time"
-
-	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Disturbable is implemented by a leased ControlPlane or DataPlane on a cluster that other users and controllers can change too.
@@ -29,13 +26,4 @@ type Use struct {
 	Outage bool `json:"outage,omitempty"`
 	// LastWrite is the time of the check's last write. If it is set, only an API server outage within OutageDelay of it is reported.
 	LastWrite time.Time `json:"lastWrite,omitzero"`
-}
-
-// LimitNodes removes the capabilities that need more than n nodes.
-func (d *Description) LimitNodes(n int) {
-	for i, c := range []spec.Capability{spec.TwoNodes, spec.ThreeNodes} {
-		if n < i+2 && d.Has(c) {
-			d.Lacks = append(slices.Clip(d.Lacks), c)
-		}
-	}
 }

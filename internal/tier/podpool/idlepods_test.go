@@ -1,4 +1,4 @@
-package candidate
+package podpool
 
 import (
 	"slices"

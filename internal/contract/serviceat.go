@@ -1,4 +1,4 @@
-package candidate
+package contract
 
 import (
 	"net/netip"
