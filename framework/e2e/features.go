@@ -54,7 +54,7 @@ type Options struct {
 //   - It fails, and blames the environment, if the check is inconclusive.
 //   - It is skipped if the check is not applicable or not tested. The reason says what would test it.
 //
-// So a test can pass with all its assessments skipped; see the report in Options.ReportDir. The features may be tested in parallel.
+// The first feature also fails if a selected suite, or anything in Options.Focus, has no result. The features may be tested in parallel.
 func Features(t testing.TB, o Options) []features.Feature {
 	t.Helper()
 	checks, err := o.Checks()
@@ -147,13 +147,21 @@ func (r *sharedRun) runChecks(ctx context.Context, t *testing.T, config *envconf
 		if len(o.Focus) == 0 {
 			o.OtherRanges = true
 		}
-		o.Focus = names
+		o.Focus, o.Skip = nil, nil // unlike a Focus, the flags do not ask for a result of every check that they select
+		for _, d := range check.All() {
+			if !slices.Contains(names, d.Name) {
+				o.Skip = append(o.Skip, d.Name)
+			}
+		}
 	}
 	result, err := gotest.Judge(ctx, c, o.Options, nil)
 	if result != nil {
 		var summary strings.Builder
 		result.WriteSummary(&summary, report.Palette{})
 		t.Logf("results for all features:\n%s", strings.TrimRight(summary.String(), "\n"))
+		if len(result.Objections) > 0 {
+			t.Error("conformance: a selected part of the run was not tested; the results above say why")
+		}
 	}
 	return result, err
 }

@@ -81,11 +81,11 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 		t.Errorf("it passed\n%s", printed)
 	}
 	for name, want := range map[string]string{
-		"api-port-name-optional":                                     "PASS",
+		"api-port-name-optional": "PASS",
 		"api-port-name-optional/accepts an unnamed port when it is the only port": "PASS",
-		"api-port-names-unique":                                      "FAIL",
-		"api-port-names-unique/rejects two ports with the same name":                          "FAIL",
-		"api-node-port-unneeded/rejects a nodePort on a Service of type ExternalName":    "PASS",
+		"api-port-names-unique": "FAIL",
+		"api-port-names-unique/rejects two ports with the same name":                                             "FAIL",
+		"api-node-port-unneeded/rejects a nodePort on a Service of type ExternalName":                            "PASS",
 		"alloc-repair-unused/deletes an IPAddress whose parent Service does not exist, and releases the address": "SKIP",
 	} {
 		if got := subtestResult(printed, name); got != want {
@@ -111,6 +111,14 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 	}
 }
 
+func TestATestThatTestsNothingFails(t *testing.T) {
+	for _, flags := range [][]string{{"-feature", "^proxy-"}, {"-assess", "no such title"}} {
+		if printed, passed := runUserTest(t, startReference(t), flags...); passed {
+			t.Errorf("%q passed\n%s", flags, printed)
+		}
+	}
+}
+
 func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -124,7 +132,7 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 			[]string{"api-port-names-unique/rejects two ports with the same name"}, []string{"api-node-port-unneeded", "alloc-repair-unused", "proxy-clusterip-reachable"}, 5,
 		},
 		{
-			"names", []string{"-feature", "^api-port-name-", "-assess", "needed"},
+			"names", []string{"-feature", "^api-port-name-", "-assess", "several ports"},
 			[]string{"api-port-name-optional/rejects an unnamed port when the Service has several ports"}, []string{"api-port-names-unique"}, 1,
 		},
 	} {

@@ -21,7 +21,6 @@ import (
 // addKindCapabilities adds to o what only a kind cluster offers: dedicated API servers, extra nodes with a configurable proxy, low-MTU links, and
 // control over its proxies and controllers. If a capability should be available but cannot be set up, the checks that need it become inconclusive.
 func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
-	o.MaxTrafficWorkers = t.maxTrafficWorkers
 	o.SetupErrors = map[spec.Capability]string{}
 	opened := func(what string, err error, provides ...spec.Capability) bool {
 		if err != nil && !candidate.IsUnavailable(err) {

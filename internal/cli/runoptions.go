@@ -132,7 +132,6 @@ func (f *runFlags) buildOptionTable() options.Table {
 			{Name: "set-up", Value: &f.cluster.ranSetUpCommand, Help: "the user's setup command may have installed a load balancer controller"},
 			{Name: "of-kind", Value: &f.cluster.kindName, Help: "name of the kind cluster"},
 			{Name: "cores", Value: &f.cluster.cpuCoreShare, Help: "this cluster's share of the machine"},
-			{Name: "traffic-workers", Value: &f.cluster.maxTrafficWorkers, Help: "how many checks have room for their pods at once"},
 			{Name: "others", Value: &f.cluster.checksRunElsewhereFile, Help: "file with the checks that other clusters and shards run"},
 			{Name: "sharing", Value: &f.cluster.checkClassesToRun, Help: "classes of checks that run on this cluster (check.Sharing)"},
 			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},

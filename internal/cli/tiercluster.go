@@ -40,8 +40,7 @@ type clusterTier struct {
 	tierNameInReport       string
 	parentOutputKind       string // where the parent process shows the progress: "terminal" or "pipe"
 	deletedAfterRun        bool   // the parent process deletes the cluster, so no cleanup is needed
-	maxTrafficWorkers      int
-	ranSetUpCommand        bool // --kind-setup installed the implementation
+	ranSetUpCommand        bool   // --kind-setup installed the implementation
 	proxyDaemonSet         string
 	kindName               string // name of the kind cluster
 	checkClassesToRun      []string

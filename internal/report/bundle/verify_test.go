@@ -178,7 +178,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 }
 
 func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
-	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.36.3/nftables": true} {
+	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.37.1/nftables": true} {
 		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
 		current := cloneReport(r)
 		current.Revision, current.Checks[0].KnownDeviation = report.Build(report.Run{}, nil).Revision, &report.Expectation{}
@@ -199,8 +199,8 @@ func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 
 func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
 	for path, want := range map[string][2]string{
-		"metallb/v0.16.2/layer2":       {"metallb v0.16.2", "conformant"},
-		"kube-apiserver/v1.28.15/etcd": {"kube-apiserver v1.28.15", "conformant"},
+		"metallb/v0.16.2/layer2":             {"metallb v0.16.2", "conformant"},
+		"kube-apiserver/v1.37.1/kine-sqlite": {"kube-apiserver v1.37.1", "conformant"},
 	} {
 		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
 		for _, face := range report.Faces {
@@ -215,7 +215,7 @@ func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
 
 // The forger turns one verdict into a pass, corrects the counts, and renders the other formats and the checksums again.
 func TestAnEditedVerdictOfAMigratedReportIsRefused(t *testing.T) {
-	_, original := mustOpenBundle(t, "../../../reports/cilium/v1.19.6/ebpf/bundle.tar.gz")
+	_, original := mustOpenBundle(t, "../../../reports/cilium/v1.20.2/ebpf-dsr/bundle.tar.gz")
 	for name, edit := range map[string]func(*report.Report){
 		"field verdict": func(r *report.Report) { r.Verdict = check.Conformant },
 		"the verdict of profile": func(r *report.Report) {

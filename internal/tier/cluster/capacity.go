@@ -100,7 +100,7 @@ func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), e
 // TrafficWorkers returns how many checks should run in parallel if some of them send traffic. It is lower if the nodes are nearly full.
 func (c *Cluster) TrafficWorkers() int {
 	const maxWorkers = 8 // independent of the CPU count, because the workers mostly wait for pods
-	return min(cmp.Or(c.options.MaxTrafficWorkers, maxWorkers), c.maxBackendsPerNode())
+	return min(maxWorkers, c.maxBackendsPerNode())
 }
 
 // Shortages says which limits of the cluster keep some checks from running, and how to lift each. Call it after TryObjects.

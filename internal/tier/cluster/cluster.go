@@ -93,8 +93,6 @@ type Options struct {
 	SecondaryAddresses map[string][]netip.Addr
 	// UncachedDNS says that nothing caches DNS records in the cluster domain, so that DNS checks can reuse namespaces.
 	UncachedDNS bool
-	// MaxTrafficWorkers, if not 0, limits TrafficWorkers on a machine that is short of room for pods.
-	MaxTrafficWorkers int
 	// Links make the links of pods narrow, and that of one client outside is (candidate.NarrowAddress); nil where nothing does.
 	Links Links
 	// Fenced says that the nodes answer for addresses that nobody has, and have the witnesses, see kindcluster.Fence.

@@ -82,20 +82,18 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 }
 
 func TestWorkersAndIdleBackendsAreLimited(t *testing.T) {
-	for limit, want := range map[int]struct{ workers, pods int }{0: {8, 2}, 3: {3, 2}} {
-		client := fake.NewClientset()
-		c := &Cluster{client: fromclientset.Of(client), nodes: []candidate.Node{{Name: "node"}}, options: Options{MaxTrafficWorkers: limit}}
-		for _, name := range []string{"a", "b", "c", "d"} {
-			client.Tracker().Add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}})
-			c.backends.pods.Return("ns/node", &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "ns", Name: name}}, cluster: c})
-		}
-		if err := c.cleanNamespace(t.Context(), "ns", nil); err != nil {
-			t.Fatal(err)
-		}
-		left, _ := client.CoreV1().Pods("ns").List(t.Context(), metav1.ListOptions{})
-		if idle := len(c.backends.pods.TakeAll()); c.TrafficWorkers() != want.workers || len(left.Items) != want.pods || idle != want.pods {
-			t.Errorf("limit %d: %d workers, %d pods, %d idle", limit, c.TrafficWorkers(), len(left.Items), idle)
-		}
+	client := fake.NewClientset()
+	c := &Cluster{client: fromclientset.Of(client), nodes: []candidate.Node{{Name: "node"}}}
+	for _, name := range []string{"a", "b", "c", "d"} {
+		client.Tracker().Add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}})
+		c.backends.pods.Return("ns/node", &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "ns", Name: name}}, cluster: c})
+	}
+	if err := c.cleanNamespace(t.Context(), "ns", nil); err != nil {
+		t.Fatal(err)
+	}
+	left, _ := client.CoreV1().Pods("ns").List(t.Context(), metav1.ListOptions{})
+	if idle := len(c.backends.pods.TakeAll()); c.TrafficWorkers() != 8 || len(left.Items) != 2 || idle != 2 {
+		t.Errorf("%d workers, %d pods, %d idle", c.TrafficWorkers(), len(left.Items), idle)
 	}
 }
 
