@@ -52,6 +52,9 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	tried = slices.DeleteFunc(tried, func(p int32) bool { return used[p] })
 	if len(free) == 0 && len(tried) > 0 {
 		abortIfLeaked(tried, refusal)
+		if cp.traffic { // its requirements are not about the API server
+			mustBeAccepted(refusal)
+		}
 		As("requests for free node ports in the lower band").Expected("at least one to be accepted").Got(refusal).
 			Fail("every request for a specific node port in the lower band was rejected: " + refusal.String())
 	}

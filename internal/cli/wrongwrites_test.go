@@ -16,6 +16,7 @@ func TestAProxyIsNotBlamedForWhatTheAPIServerStored(t *testing.T) {
 		"balancer-class-dropped":        "proxy-loadbalancer-class-ignored: *",
 		"internal-policy-default-local": "proxy-captures-protocol-1",
 		"ip-mode-default-proxy":         "proxy-loadbalancer-reachable-1",
+		"port-name-always":              "proxy-health-check-port-follows: *",
 		"merge-patch-nulls":             "proxy-service-proxy-name: *",
 	} {
 		r, _ := runOnReference(t, "--suite", "proxy", "--fault", fault, "--focus", focus)
