@@ -147,7 +147,7 @@ linters:
             - github.com/service-conformance/conformance/internal/catalogue
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
-            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/model/bands
             - github.com/service-conformance/conformance/internal/report
           deny: *everything
         run:

@@ -3,16 +3,9 @@ package check
 import (
 	"math/big"
 	"net/netip"
-)
 
-// Addresses lists allocated cluster IPs as evidence, for the charts and the statistics of a report.
-type Addresses struct {
-	ServiceCIDR string `json:"serviceCIDR"`
-	// Offsets are the distances of the addresses from the network address, in order of allocation.
-	Offsets []int `json:"offsets"`
-	// Concurrent counts the leading Offsets that were allocated by concurrent requests. Their order has no meaning.
-	Concurrent int `json:"concurrent,omitempty"`
-}
+	"github.com/service-conformance/conformance/internal/result"
+)
 
 // maxRecordedAddresses is the size of a /20. Longer lists would bloat the report.
 const maxRecordedAddresses = 1 << 12
@@ -23,9 +16,9 @@ func RecordAddresses(name, summary string, cidr netip.Prefix, addresses []netip.
 	if current == nil {
 		return
 	}
-	e := Evidence{Name: name, Value: summary}
+	e := result.Evidence{Name: name, Value: summary}
 	if bits := cidr.Addr().BitLen() - cidr.Bits(); bits <= 31 && len(addresses) <= maxRecordedAddresses {
-		e.Addresses = &Addresses{ServiceCIDR: cidr.String(), Concurrent: concurrent, Offsets: []int{}}
+		e.Addresses = &result.Addresses{ServiceCIDR: cidr.String(), Concurrent: concurrent, Offsets: []int{}}
 		base := new(big.Int).SetBytes(cidr.Masked().Addr().AsSlice())
 		for _, a := range addresses {
 			if !cidr.Contains(a) { // the check itself reports an address outside the CIDR

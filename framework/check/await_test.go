@@ -9,6 +9,7 @@ import (
 	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var _ = ginkgo.Describe("polling in real time", func() {
@@ -41,7 +42,7 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		cases, before := lagging(net, "backend")
 		net.Expect(ctx, "the endpoint is replaced", cases...)
 		gomega.Expect(before[second.Port()]).To(gomega.BeNumerically("<", before[serviceVIP.Port()]-1))
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 
 	declareCheck("does not poll a case that a timeout meets", func(ctx context.Context, net *Network) {
 		net.virtual = false
@@ -57,7 +58,7 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		want.Silent = false
 		net.ExpectWithin(ctx, "the Service is deleted", 5*time.Second, Case{From: Host("node-0"), To: serviceVIP, Want: want})
 		gomega.Expect(requests).To(gomega.Equal(1 + 2*want.Shots)) // one precheck request, then want.Shots each for the poll and the confirmation
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 
 	declareCheck("fails such a case if a backend answers after a timeout", func(ctx context.Context, net *Network) {
 		net.virtual = false
@@ -76,12 +77,12 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		want := NotBy(podNamed("backend"))
 		want.Silent = false
 		net.ExpectWithin(ctx, "the Service is deleted", 10*realTimeLimit, Case{From: Host("node-0"), To: serviceVIP, Want: want})
-	}, wantResult{verdict: NonConformant, message: []string{"by backend"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"by backend"}})
 
 	declareCheck("fails a case that was not polled", func(ctx context.Context, net *Network) {
 		cases, _ := lagging(net, "old")
 		net.ExpectWithin(ctx, "the endpoint is replaced", 10*realTimeLimit, cases...)
-	}, wantResult{verdict: NonConformant, message: []string{second.String(), "by old"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{second.String(), "by old"}})
 })
 
 var _ = ginkgo.Describe("a wait with many cases", func() {
@@ -109,7 +110,7 @@ var _ = ginkgo.Describe("a wait with many cases", func() {
 			return outcomeWith(candidate.Refused)
 		}
 		return answerFrom("backend")
-	}), wantResult{verdict: Conformant})
+	}), wantResult{verdict: result.Conformant})
 	declareCheck("fails a case that is never answered, but not one that only loses its scouts", func(ctx context.Context, net *Network) {
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 		net.virtual, fakeCandidate.nextClusterIPs = false, []string{"10.96.0.9"}
@@ -129,11 +130,11 @@ var _ = ginkgo.Describe("a wait with many cases", func() {
 		seen := net.Await(ctx, "the Services are created", realTimeLimit, cases...)
 		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
 		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("fails one case that is wrong now and then", many(func(port, n int) candidate.Outcome {
 		if port == 7 && n%5 == 0 {
 			return answerFrom("old")
 		}
 		return answerFrom("backend")
-	}), wantResult{verdict: NonConformant, message: []string{"by old"}})
+	}), wantResult{verdict: result.NonConformant, message: []string{"by old"}})
 })

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Size limits that make the table in a failure message fit on a screen.
@@ -119,10 +120,10 @@ func sortUnmetFirst(rows []tableRow) []tableRow {
 	return rows
 }
 
-func tableRowsForReport(cases []Case, outcomes [][]candidate.Outcome) (seen []CaseSeen) {
+func tableRowsForReport(cases []Case, outcomes [][]candidate.Outcome) (seen []result.CaseSeen) {
 	rows := sortUnmetFirst(groupIntoRows(cases, outcomes))
 	for _, r := range rows[:min(len(rows), maxTableRows)] {
-		seen = append(seen, CaseSeen{Met: r.met, Clients: clientsText(r.clients) + r.clientDetails, To: r.destinations, Expected: r.expected, Observed: r.observed})
+		seen = append(seen, result.CaseSeen{Met: r.met, Clients: clientsText(r.clients) + r.clientDetails, To: r.destinations, Expected: r.expected, Observed: r.observed})
 	}
 	return seen
 }

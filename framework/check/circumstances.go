@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // noteFailureSettings adds the Service settings that the check used to each failure, so that failures with different causes can be told apart.
-func (r *running) noteFailureSettings(failures []Outcome) {
+func (r *running) noteFailureSettings(failures []result.Outcome) {
 	if r.cp == nil {
 		return
 	}

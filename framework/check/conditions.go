@@ -29,11 +29,3 @@ func (s *Setup) missingCapabilities(what *candidate.Description, d *Declaration)
 func (d *Declaration) alsoIfClaimed() spec.Profile {
 	return spec.Default().Get(d.Requirements[0]).AlsoIfClaimed
 }
-
-// NotApplicableWithout reports whether lacking a capability makes a check not applicable, as opposed to not tested.
-func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {
-	_, obtainable := adviceByCapability[c]
-	// adviceByCapability lists what a better test environment could provide. Any other capability, such as being kube-proxy, describes
-	// the implementation. Also, kube-proxy's metrics do not apply to other proxies, and ServiceCIDRs cannot be managed without their API.
-	return !obtainable || c == spec.ProxyMetrics && !what.Has(spec.KubeProxy) || c == spec.ManageServiceCIDRs && !what.Has(spec.ServiceCIDRAPI)
-}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var _ = ginkgo.Describe("the pace of the controllers", func() {
@@ -50,13 +52,13 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 			defer fakeCandidate.mu.Unlock()
 			return len(fakeCandidate.pods) > 0 // holds only once the baseline pod exists, which is after the limit
 		})
-	}, wantResult{verdict: Conformant, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
+	}, wantResult{verdict: result.Conformant, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
 	declareCheck("leaves a demand unmet where they follow a plain pod", func(_ context.Context, net *Network) {
 		slowly(net, 0)
 		holds(net, func() bool { return false })
-	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
+	}, wantResult{verdict: result.NonConformant, message: []string{"a pod is listed", "listed"}, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
 	declareCheck("leaves a demand unmet where they do nothing at all", func(_ context.Context, net *Network) {
 		slowly(net, 1<<30)
 		holds(net, func() bool { return false })
-	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed"}, extraAssertions: hasPaceEvidence("did not reconcile a baseline pod")})
+	}, wantResult{verdict: result.NonConformant, message: []string{"a pod is listed"}, extraAssertions: hasPaceEvidence("did not reconcile a baseline pod")})
 })

@@ -6,6 +6,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // poolingDataPlane is a data plane that pretends to reuse a pod from a pool whenever Pod.AnyName is set.
@@ -33,9 +34,9 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 		}
 	}
 	declareCheck("is unknown in a network that reaches pooled pods but no new one", unanswered(func(p candidate.Pod) bool { return p.AnyName }),
-		wantResult{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
+		wantResult{verdict: result.Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
 	declareCheck("lets the failure stand in a network that reaches new pods", unanswered(func(candidate.Pod) bool { return true }),
-		wantResult{verdict: NonConformant})
+		wantResult{verdict: result.NonConformant})
 
 	// betweenNodes returns a check body that expects want for an external client. From node-0, only the given clients reach the pods of other nodes.
 	betweenNodes := func(crosses func(candidate.Client) bool, want Want) TrafficBody {
@@ -50,11 +51,11 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 		}
 	}
 	inCluster := func(c candidate.Client) bool { return c.Gateway == "" }
-	declareCheck("accepts a drop if external clients reach only the pods of their gateway", betweenNodes(inCluster, Dropped()), wantResult{verdict: Conformant})
+	declareCheck("accepts a drop if external clients reach only the pods of their gateway", betweenNodes(inCluster, Dropped()), wantResult{verdict: result.Conformant})
 	declareCheck("lets the failure stand in such a network", betweenNodes(inCluster, AnsweredBy(candidate.Pod{PodName: candidate.PodName{Name: "app"}})),
-		wantResult{verdict: NonConformant})
+		wantResult{verdict: result.NonConformant})
 	declareCheck("is unknown if pods do not reach other nodes either", betweenNodes(func(candidate.Client) bool { return false }, Dropped()),
-		wantResult{verdict: Unknown, reason: "positive control: the client (pod control-"})
+		wantResult{verdict: result.Unknown, reason: "positive control: the client (pod control-"})
 
 	declareCheck("starts no pod while the assertion holds", func(ctx context.Context, net *Network) {
 		net.plane = poolingDataPlane{net.plane}
@@ -64,5 +65,5 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 				Abort("pod %s was started", p.Name)
 			}
 		}
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 })

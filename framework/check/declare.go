@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // DefaultTimeout bounds a check that does not set its own. A check that runs into it is unknown.
@@ -280,7 +281,7 @@ func (d Declaration) declare(turn int, body any) {
 		labels = append(labels, string(id))
 	}
 	for _, cidr := range cidrs {
-		full := DisplayName(d.Name, cidr)
+		full := result.DisplayName(d.Name, cidr)
 		decorators := []any{labels, ginkgo.NodeTimeout(leaseTimeout + d.Timeout)}
 		if d.alone || d.hasShared(cidr) || d.aloneHere() {
 			decorators = append(decorators, ginkgo.Serial)

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -131,7 +132,7 @@ func (cp *ControlPlane) duplicateBehind(id spec.ID, cases []verdict.Case) (f Fin
 }
 
 // blameDuplicates reports the duplicate allocation in place of each traffic failure that it explains, and returns how the check then ended.
-func (r *running) blameDuplicates(end Outcome) Outcome {
+func (r *running) blameDuplicates(end result.Outcome) result.Outcome {
 	if r.cp == nil {
 		return end
 	}
@@ -143,7 +144,7 @@ func (r *running) blameDuplicates(end Outcome) Outcome {
 	if ids := r.requirementsUnderTest(); end.State == verdict.Violated && len(ids) > 0 {
 		if f, ok := r.cp.duplicateBehind(ids[0], r.cases); ok {
 			r.findings, r.stoppedEarly = append(r.findings, f), true
-			return Outcome{State: verdict.Held}
+			return result.Outcome{State: verdict.Held}
 		}
 	}
 	return end

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Case is one traffic test: a client, a destination, and the expected result.
@@ -135,7 +136,7 @@ func (n *Network) recordCasePassed(c *Case, outcomes []candidate.Outcome) {
 
 func recordConvergence(what string, took time.Duration) {
 	note(func(*ledger) {
-		current.result.Convergence = append(current.result.Convergence, Convergence{What: what, Seconds: took.Seconds()})
+		current.result.Convergence = append(current.result.Convergence, result.Convergence{What: what, Seconds: took.Seconds()})
 	})
 }
 

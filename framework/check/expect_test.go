@@ -24,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -264,7 +265,7 @@ var (
 )
 
 type wantResult struct {
-	verdict         Verdict
+	verdict         result.Verdict
 	reason          string   // a prefix of the reason
 	message         []string // parts of the failure message, in order
 	extraAssertions func(t *testing.T, f checkRun)
@@ -279,8 +280,8 @@ func declareCheck(text string, body TrafficBody, want wantResult) {
 	It(id, text, body)
 }
 
-func hasControlEvidence(r *Result) bool {
-	return slices.ContainsFunc(r.Evidence, func(e Evidence) bool { return e.Name == "controls" })
+func hasControlEvidence(r *result.Result) bool {
+	return slices.ContainsFunc(r.Evidence, func(e result.Evidence) bool { return e.Name == "controls" })
 }
 
 var _ = ginkgo.Describe("a demand on traffic", func() {
@@ -288,7 +289,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 
 	declareCheck("that is silent holds beside controls", func(ctx context.Context, net *Network) {
 		net.Expect(ctx, "nothing", silence)
-	}, wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if !hasControlEvidence(f.Result) {
 			t.Errorf("no controls among %+v", f.Evidence)
 		}
@@ -296,11 +297,11 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	declareCheck("that is silent is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }
 		net.Expect(ctx, "nothing", silence)
-	}, wantResult{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
 	declareCheck("that is silent and must hold at once is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Refused) }
 		net.ExpectNow(ctx, "nothing", Case{From: Outside("node-1"), To: serviceVIP, Want: Unanswered()})
-	}, wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
 	declareCheck("that is silent is not proven where the wrong pod answers the control", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == serviceVIP {
@@ -309,7 +310,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return answerFrom("another")
 		}
 		net.Expect(ctx, "nothing", silence)
-	}, wantResult{verdict: Unknown, reason: "positive control: "})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: "})
 	declareCheck("that is silent is not proven where everything is answered", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == serviceVIP {
@@ -319,11 +320,11 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return fakeCandidate.respondWithoutProxy(p)
 		}
 		net.Expect(ctx, "nothing", silence)
-	}, wantResult{verdict: Unknown, reason: "negative control: the client (host of node-0) got a response from 10.1.0.1:9"})
+	}, wantResult{verdict: result.Unknown, reason: "negative control: the client (host of node-0) got a response from 10.1.0.1:9"})
 	declareCheck("that is silent and unmet is no violation for a client that reaches nothing", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: ConnectionRefused()})
-	}, wantResult{verdict: Unknown, reason: "positive control: "})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: "})
 	routerErrors := func(refused candidate.Result) func(candidate.Probe, int) candidate.Outcome {
 		return func(p candidate.Probe, _ int) candidate.Outcome {
 			o := fakeCandidate.respondWithoutProxy(p)
@@ -339,7 +340,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	declareCheck("to be refused is met by the ICMP error of a network that leaves others without answer", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = routerErrors(candidate.Dropped)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: ConnectionRefused()})
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("to be refused is met by another ICMP error than the network has for everybody", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			o := routerErrors(candidate.Unreachable)(p, request)
@@ -349,11 +350,11 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return o
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: ConnectionRefused()})
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("to be refused is not met by what the network says of everybody", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = routerErrors(candidate.Unreachable)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AllOf(ConnectionRefused(), Unanswered())})
-	}, wantResult{verdict: NonConformant, message: []string{"2× unreachable, like any unassigned address"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"2× unreachable, like any unassigned address"}})
 	declareCheck("is undecided for a pod that does not reach another by the protocol either", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.Protocol == corev1.ProtocolUDP {
@@ -362,7 +363,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return fakeCandidate.respondWithoutProxy(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: serviceVIP, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: Unknown, reason: "positive control: the client (pod node-0-client-"})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: the client (pod node-0-client-"})
 	declareCheck("that is silent is not proven by a client that reaches itself alone", func(ctx context.Context, net *Network) {
 		self := net.ClientPod(ctx, "node-1")
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
@@ -372,7 +373,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return fakeCandidate.respondWithoutProxy(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: self, To: serviceVIP, Want: Dropped()})
-	}, wantResult{verdict: Unknown, reason: "positive control: the client (pod node-1-client-"})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: the client (pod node-1-client-"})
 	lossy := func(every int, patient bool) func(candidate.Probe, int) candidate.Outcome {
 		sent := 0
 		return func(p candidate.Probe, _ int) candidate.Outcome {
@@ -389,8 +390,8 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	declareCheck("is not violated by a packet that is lost once", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = lossy(24, true)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
-		if !slices.ContainsFunc(f.Evidence, func(e Evidence) bool { return e.Name == "lost packets" }) {
+	}, wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
+		if !slices.ContainsFunc(f.Evidence, func(e result.Evidence) bool { return e.Name == "lost packets" }) {
 			t.Errorf("the loss is not among the evidence: %+v", f.Evidence)
 		}
 	}})
@@ -410,14 +411,14 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	declareCheck("to be refused is met by a kernel that tells a peer once a second", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = rateLimited(false)
 		net.Expect(ctx, "nothing", refused)
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	refusedConnection := refused
 	refusedConnection.Protocol = corev1.ProtocolTCP
 	declareCheck("to be refused is met by a kernel that tells a peer once a second, when it connects", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = rateLimited(false)
 		net.Expect(ctx, "nothing", refusedConnection)
-	}, wantResult{verdict: Conformant})
-	for verdict, drops := range map[Verdict]bool{Conformant: false, NonConformant: true} {
+	}, wantResult{verdict: result.Conformant})
+	for verdict, drops := range map[result.Verdict]bool{result.Conformant: false, result.NonConformant: true} {
 		declareCheck("to be refused on a port whose ICMP errors another port used up, or that drops, is "+string(verdict), func(ctx context.Context, net *Network) {
 			starved := refusedConnection
 			starved.To = netip.AddrPortFrom(serviceVIP.Addr(), serviceVIP.Port()+1)
@@ -444,11 +445,11 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return outcomeWith(candidate.Refused)
 		}
 		net.Expect(ctx, "nothing", refusedConnection)
-	}, wantResult{verdict: NonConformant, message: []string{"1× dropped"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"1× dropped"}})
 	declareCheck("to be refused is violated by who drops", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = rateLimited(true)
 		net.Expect(ctx, "nothing", refused)
-	}, wantResult{verdict: NonConformant, message: []string{"2× dropped"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"2× dropped"}})
 	declareCheck("is undecided where the network accepts what nobody has", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if o := fakeCandidate.respondWithoutProxy(p); o.Result == candidate.Answered {
@@ -457,7 +458,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return candidate.Outcome{Result: candidate.Reset, Stranger: true}
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: Unknown, reason: "negative control: the client (pod node-0-client-"})
+	}, wantResult{verdict: result.Unknown, reason: "negative control: the client (pod node-0-client-"})
 	declareCheck("is violated where a stranger accepts what somebody has", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == serviceVIP {
@@ -466,11 +467,11 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return fakeCandidate.respondWithoutProxy(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: NonConformant, message: []string{"accepted by an unexpected responder, then reset"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"accepted by an unexpected responder, then reset"}})
 	declareCheck("is violated by packets that are lost again", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = lossy(24, false)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, wantResult{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"23× by a", "1× dropped"}})
 	declareCheck("is violated by one packet that is lost where every one counts", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = lossy(24, true)
 		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
@@ -481,7 +482,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return answerFrom("a")
 		}
 		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, wantResult{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"23× by a", "1× dropped"}})
 	declareCheck("is violated by an answer that a lost packet stands beside", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
@@ -493,16 +494,16 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return answerFrom("a")
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, wantResult{verdict: NonConformant, message: []string{"1× dropped", "by wrong"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"1× dropped", "by wrong"}})
 	declareCheck("is undecided for a client outside that does not reach a pod either", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
 	external := netip.MustParseAddrPort("198.19.0.1:80")
 	for _, witnesses := range []bool{false, true} {
-		want := wantResult{verdict: NonConformant, message: []string{"dropped"}}
+		want := wantResult{verdict: result.NonConformant, message: []string{"dropped"}}
 		if witnesses {
-			want = wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach its node at 198.19.255.254:9"}
+			want = wantResult{verdict: result.Unknown, reason: "positive control: the client (external client via node-1) cannot reach its node at 198.19.255.254:9"}
 		}
 		declareCheck(fmt.Sprintf("of a network that a firewall drops, with witnesses %v", witnesses), func(ctx context.Context, net *Network) {
 			net.description.Witnesses = witnesses
@@ -527,11 +528,11 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return fakeCandidate.respondWithoutProxy(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: external, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: NonConformant, message: []string{"dropped"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"dropped"}})
 	declareCheck("is violated by many packets that are lost, which are not sent again", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = lossy(4, true)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, wantResult{verdict: NonConformant, message: []string{"18× by a", "6× dropped"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"18× by a", "6× dropped"}})
 	declareCheck("is undecided by a prober that is broken", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(_ candidate.Probe, request int) candidate.Outcome {
 			if request == 1 {
@@ -540,37 +541,37 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return answerFrom("a")
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: Unknown, reason: "the test client (host of node-2) could not send to 10.96.0.7:80/TCP: too many open files"})
+	}, wantResult{verdict: result.Unknown, reason: "the test client (host of node-2) could not send to 10.96.0.7:80/TCP: too many open files"})
 	declareCheck("is about a virtual IP that no further Service of the check gets", func(ctx context.Context, net *Network) {
 		fakeCandidate.nextClusterIPs = []string{"10.96.0.7", "10.96.0.7", "10.96.0.7", "10.96.0.8"}
 		net.Expose(ctx, Service("first"))
 		marker := net.ExposeApart(ctx, func() *corev1.Service { return Service(net.Name("marker")) })
 		gomega.Expect(marker.Spec.ClusterIP).To(gomega.Equal("10.96.0.8"))
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("is undecided by a request that the client may not send", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, forbiddenPath, "", nil).Code).To(gomega.Equal(http.StatusNotFound))
-	}, wantResult{verdict: Unknown, reason: "GET " + forbiddenPath + ": 403"})
+	}, wantResult{verdict: result.Unknown, reason: "GET " + forbiddenPath + ": 403"})
 	for _, namespace := range []string{"denied", "deaf", "against", "away", "stuck"} {
 		path := "/api/v1/namespaces/" + namespace + "/pods"
 		declareCheck("is undecided by an answer that is not the API server's own, "+namespace, func(ctx context.Context, net *Network) {
 			net.Do(ctx, http.MethodGet, path, "", nil)
-		}, wantResult{verdict: Unknown, reason: "GET " + path + ": "})
+		}, wantResult{verdict: result.Unknown, reason: "GET " + path + ": "})
 	}
 	declareCheck("is decided by the answer that a server gives when it is no longer overloaded", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/overrun/pods", "", nil).Code).To(gomega.Equal(http.StatusOK))
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("is decided by the answer that a server gives to a read that it gave up before", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/slow/pods", "", nil).Code).To(gomega.Equal(http.StatusOK))
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("is undecided where time ran out while the server gave up reads", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) {
 			net.Do(ctx, http.MethodGet, "/api/v1/namespaces/slower/pods", "", nil)
 			g.Expect("this").To(gomega.Equal("that"))
 		})
-	}, wantResult{verdict: Unknown, reason: "the API server failed to complete 1 read requests during the wait; "})
+	}, wantResult{verdict: result.Unknown, reason: "the API server failed to complete 1 read requests during the wait; "})
 	declareCheck("is violated where time ran out after the server gave up reads of earlier", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) { g.Expect("this").To(gomega.Equal("that")) })
-	}, wantResult{verdict: NonConformant, message: []string{"that"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"that"}})
 	declareCheck("takes enough samples on a virtual clock, however slow one of them is", func(ctx context.Context, _ *Network) {
 		const limit = 60 * time.Millisecond
 		samples := 0
@@ -581,22 +582,22 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			}
 			g.Expect(samples).To(gomega.Equal(5))
 		})
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("is undecided by a typed client that got no answer", func(ctx context.Context, net *Network) {
 		_, err := net.Client().CoreV1().Pods("stuck").List(ctx, metav1.ListOptions{})
 		gomega.Expect(Responded(err)).NotTo(gomega.HaveOccurred())
-	}, wantResult{verdict: Unknown, reason: "etcdserver: request timed out"})
+	}, wantResult{verdict: result.Unknown, reason: "etcdserver: request timed out"})
 	declareCheck("is violated by what a typed client was answered", func(ctx context.Context, net *Network) {
 		_, err := net.Client().CoreV1().Pods("denied").List(ctx, metav1.ListOptions{})
 		gomega.Expect(Responded(err)).NotTo(gomega.HaveOccurred())
-	}, wantResult{verdict: NonConformant, message: []string{"denied the request"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"denied the request"}})
 	declareCheck("is decided by a backend's answer, whatever it is", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/own/proxy/busy", "", nil).Code).To(gomega.Equal(http.StatusServiceUnavailable))
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("is undecided where the network answers for every address", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Answered) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-2"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: Unknown, reason: "negative control: the client (external client via node-2) got a response from the unassigned address 203.0.113.113:80"})
+	}, wantResult{verdict: result.Unknown, reason: "negative control: the client (external client via node-2) got a response from the unassigned address 203.0.113.113:80"})
 	declareCheck("that a stranger answers is a violation where nobody answers for every address", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == serviceVIP {
@@ -605,10 +606,10 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return outcomeWith(candidate.Dropped)
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: NonConformant, message: []string{"answered by an unexpected responder"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"answered by an unexpected responder"}})
 	declareCheck("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
 		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, extraAssertions: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: result.NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, extraAssertions: func(t *testing.T, f checkRun) {
 		if f.calls != 2 || f.virtualTime != 0 { // one Send call for the poll, and one for the control requests
 			t.Errorf("looked %d times in %s", f.calls, f.virtualTime)
 		}
@@ -624,7 +625,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		if len(os) != 1 || len(os[0]) != 7 || os[0][6].Pod.Name != "a" {
 			ginkgo.Fail("the outcomes are not those of the look that decided: " + describeOutcomes(os[0]))
 		}
-	}, wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].What != "the Service is created" || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 7 {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
@@ -643,7 +644,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return answerFrom("a")
 		}
 		net.Expect(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "✗", "3× refused"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "✗", "3× refused"}})
 	declareCheck("that ceases to hold does not accuse one that holds", func(ctx context.Context, net *Network) {
 		pods := []candidate.Pod{podNamed("p0"), podNamed("p1")}
 		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
@@ -661,7 +662,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))},
 			Case{From: Host("node-1"), To: netip.MustParseAddrPort("10.96.0.8:80"), Want: AnsweredByEach(pods...)},
 		)
-	}, wantResult{verdict: NonConformant, message: []string{"✗  host of node-0  10.96.0.7:80/TCP", "✓  host of node-1  10.96.0.8:80/TCP"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"✗  host of node-0  10.96.0.7:80/TCP", "✓  host of node-1  10.96.0.8:80/TCP"}})
 })
 
 var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
@@ -673,13 +674,13 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pod)},
 		)
 	}, wantResult{
-		verdict: NonConformant,
+		verdict: result.NonConformant,
 		message: []string{
 			"after: the Service is created\nnot met within 30s\n", "✗  host of node-0  10.96.0.7:80/TCP", "answered by backend", "3× dropped",
 			"✓  host of node-0  10.1.0.1:8080/TCP",
 		},
 		extraAssertions: func(t *testing.T, f checkRun) {
-			if !slices.Contains(f.Evidence, Evidence{Name: "diagnosis of 10.96.0.7:80", Value: "the rules of 10.96.0.7:80"}) || len(f.Evidence) != 2 || !hasControlEvidence(f.Result) {
+			if !slices.Contains(f.Evidence, result.Evidence{Name: "diagnosis of 10.96.0.7:80", Value: "the rules of 10.96.0.7:80"}) || len(f.Evidence) != 2 || !hasControlEvidence(f.Result) {
 				t.Errorf("evidence %+v: not the controls and the diagnosis of what is unmet alone", f.Evidence)
 			}
 			if len(f.Convergence) > 0 {
@@ -698,7 +699,7 @@ func (failureIgnoringT) Fail() {}
 
 // checkRun is the result of a check, its position in the run, and the counters of the fake candidate.
 type checkRun struct {
-	*Result
+	*result.Result
 	position    int
 	calls       int
 	virtualTime time.Duration
@@ -710,7 +711,7 @@ var checkRuns = sync.OnceValue(func() map[string]checkRun {
 	formatter.ColorableStdOut = io.Discard
 	defer func() { formatter.ColorableStdOut = out; fakeCandidate.api.Close() }()
 	all := map[string]checkRun{}
-	Run(failureIgnoringT{}, Setup{Candidate: fakeCandidate, KnownBugs: []bug.Known{{Check: neverHoldsCheckName, Listed: true}}, Sink: func(e Event) {
+	Run(failureIgnoringT{}, Setup{Candidate: fakeCandidate, KnownBugs: []bug.Known{{Check: neverHoldsCheckName, Listed: true}}, Sink: func(e result.Event) {
 		if e.Result != nil {
 			all[e.Check] = checkRun{e.Result, len(all), fakeCandidate.calls, fakeCandidate.virtualTime}
 		}
@@ -741,7 +742,7 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 			if f.Verdict != want.verdict || !strings.HasPrefix(f.Reason, want.reason) {
 				t.Fatalf("%s: %q (%+v), want %s: %q", f.Verdict, f.Reason, f.Failure, want.verdict, want.reason)
 			}
-			if f.Verdict == NonConformant {
+			if f.Verdict == result.NonConformant {
 				rest := f.Failure.Message
 				for _, part := range want.message {
 					_, after, found := strings.Cut(rest, part)

@@ -3,6 +3,8 @@ package check
 import (
 	"slices"
 	"time"
+
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Exploring marks a check that searches for bugs at random, for the duration in Setup.Explore. Such checks run only if that field is set,
@@ -22,7 +24,7 @@ func (cp *ControlPlane) Explore(round func() (goOn bool)) {
 func dropRepeatedEvidence() {
 	note(func(*ledger) {
 		seen := map[[2]string]bool{}
-		current.result.Evidence = slices.DeleteFunc(current.result.Evidence, func(e Evidence) bool {
+		current.result.Evidence = slices.DeleteFunc(current.result.Evidence, func(e result.Evidence) bool {
 			key := [2]string{e.Name, e.Value}
 			repeated := seen[key]
 			seen[key] = true

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -197,7 +198,7 @@ func (s *Subject) completeFacts(c *verdict.Case) {
 }
 
 // addCheckFacts adds check-wide details, such as the settings that all its Services share, to the Facts that known deviations are matched against.
-func (r *running) addCheckFacts(o *Outcome) {
+func (r *running) addCheckFacts(o *result.Outcome) {
 	for i := range o.Observations {
 		c := &o.Observations[i]
 		if !c.Met {

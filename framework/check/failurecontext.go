@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -22,7 +23,7 @@ const maxKeptCases = 64
 // minShownPause is the shortest pause that a failure message lists as a step.
 const minShownPause = 100 * time.Millisecond
 
-func (r *running) addFailureContext(failures []Outcome) {
+func (r *running) addFailureContext(failures []result.Outcome) {
 	for i := range failures {
 		o := &failures[i]
 		o.Observations = limitCases(o.Observations)
@@ -114,7 +115,7 @@ func (e *entry) toRecapRequest() recap.Request {
 }
 
 // contextOfAPIFailure describes what led to the failure o of an API check: the requests up to the wrong response, and any relevant allocation range.
-func (cp *ControlPlane) contextOfAPIFailure(j *journal, o *Outcome) *verdict.Context {
+func (cp *ControlPlane) contextOfAPIFailure(j *journal, o *result.Outcome) *verdict.Context {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all, at := j.requests(o.Evidence, false)

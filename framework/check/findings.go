@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
@@ -149,7 +150,7 @@ type Finding struct {
 	// Context, if set, replaces the objects and steps that would be derived from the check's requests. Its Go type is not a stable API.
 	Context *verdict.Context
 
-	cases []CaseSeen
+	cases []result.CaseSeen
 	// journal holds the requests that led to a Violation.
 	journal *journal
 	// confirmed is set if no outside event, such as an API server outage, had disturbed the check when it saw the failure.
@@ -187,7 +188,7 @@ func findingsText(findings []Finding) string {
 	return strings.Join(messages, "\n\n")
 }
 
-func (r *running) addFindingsToFailure(failure *Failure) {
+func (r *running) addFindingsToFailure(failure *result.Failure) {
 	var commands []string
 	failure.Uses = nil
 	for _, f := range firstFindingPerRequirement(r.findings) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -32,7 +33,7 @@ var _ = ginkgo.Describe("Await", func() {
 		)
 		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
 		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 
 	declareCheck("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
@@ -43,12 +44,12 @@ var _ = ginkgo.Describe("Await", func() {
 		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
 		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeTrue())
 		gomega.Expect(net.mayStopAtKnownFailure(time.Minute)).To(gomega.BeFalse())
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 
 	declareCheck("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {
 		Concurrently(2, func(i int) { gomega.Expect(i).To(gomega.BeZero(), "the second step") })
 		Record("went on", "after the failure")
-	}, wantResult{verdict: NonConformant, message: []string{"the second step"}, extraAssertions: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: result.NonConformant, message: []string{"the second step"}, extraAssertions: func(t *testing.T, f checkRun) {
 		if len(f.Untested) > 0 || len(f.Evidence) > 0 {
 			t.Errorf("untested: %+v, evidence: %+v", f.Untested, f.Evidence)
 		}
@@ -64,11 +65,11 @@ var _ = ginkgo.Describe("Await", func() {
 	declareCheck("takes an answer through a load balancer as the control of its client", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = throughBalancer
 		net.Expect(ctx, "a change", formerPort, Case{From: Balanced(), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 	declareCheck("does not trust the silence of a load balancer without a control", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = throughBalancer
 		lenient := formerPort // a timeout also satisfies this case, so it does not prove that the client has connectivity
 		lenient.Want.Silent = false
 		net.Expect(ctx, "a change", formerPort, lenient)
-	}, wantResult{verdict: Unknown, reason: "positive control: "})
+	}, wantResult{verdict: result.Unknown, reason: "positive control: "})
 })

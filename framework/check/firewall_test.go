@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 type planeWithNodeAddress struct {
@@ -26,8 +27,8 @@ func (p planeWithNodeAddress) Nodes() []candidate.Node {
 // An unused UDP port sends no response either behind a firewall, or when the node has reached its ICMP rate limit.
 var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", func() {
 	for earlier, want := range map[corev1.Protocol]wantResult{
-		corev1.ProtocolUDP: {verdict: NonConformant, message: []string{"dropped"}},
-		corev1.ProtocolTCP: {verdict: Unknown, reason: "positive control: the network drops UDP"},
+		corev1.ProtocolUDP: {verdict: result.NonConformant, message: []string{"dropped"}},
+		corev1.ProtocolTCP: {verdict: result.Unknown, reason: "positive control: the network drops UDP"},
 	} {
 		declareCheck(fmt.Sprintf("after another node port has answered over %s", earlier), func(ctx context.Context, net *Network) {
 			net.description.Tier = "cluster"
@@ -59,10 +60,10 @@ var _ = ginkgo.Describe("a wait for UDP in a network that was found to block it"
 		pathOpen bool
 		want     wantResult
 	}{
-		"ends early if its own path is blocked": {[]string{"UDP"}, ConvergenceBound / 10, false, wantResult{verdict: Unknown, reason: "positive control: the network drops UDP"}},
-		"goes on if its own path is open":       {[]string{"UDP"}, ConvergenceBound / 10, true, wantResult{verdict: NonConformant, message: []string{"goes on"}}},
-		"first gives the proxy some time":       {[]string{"UDP"}, 0, false, wantResult{verdict: NonConformant, message: []string{"goes on"}}},
-		"goes on if only TCP was blocked":       {[]string{"TCP"}, ConvergenceBound / 10, false, wantResult{verdict: NonConformant, message: []string{"goes on"}}},
+		"ends early if its own path is blocked": {[]string{"UDP"}, ConvergenceBound / 10, false, wantResult{verdict: result.Unknown, reason: "positive control: the network drops UDP"}},
+		"goes on if its own path is open":       {[]string{"UDP"}, ConvergenceBound / 10, true, wantResult{verdict: result.NonConformant, message: []string{"goes on"}}},
+		"first gives the proxy some time":       {[]string{"UDP"}, 0, false, wantResult{verdict: result.NonConformant, message: []string{"goes on"}}},
+		"goes on if only TCP was blocked":       {[]string{"TCP"}, ConvergenceBound / 10, false, wantResult{verdict: result.NonConformant, message: []string{"goes on"}}},
 	} {
 		declareCheck("with a known firewall "+name, func(ctx context.Context, net *Network) {
 			net.description.Tier, net.description.BlockedProtocols, net.virtual = "cluster", c.blocked, false

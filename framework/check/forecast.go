@@ -6,14 +6,15 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/hazard"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Forecast returns the best possible results of a run on the described implementation, without running anything: every check that could run
 // passes. The results are for planning, and never go into a stored report.
-func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
+func (s *Setup) Forecast(what *candidate.Description) (results []result.Result) {
 	for d, cidr := range s.Each() {
-		var outcomes []Outcome
+		var outcomes []result.Outcome
 		for _, id := range d.Requirements {
 			o := s.forecastOutcome(what, d)
 			o.Requirement = id
@@ -22,18 +23,18 @@ func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
 			}
 			outcomes = append(outcomes, o)
 		}
-		results = append(results, Result{Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr}.WithOutcomes(outcomes))
+		results = append(results, result.Result{Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr}.WithOutcomes(outcomes))
 	}
 	return results
 }
 
 // forecastOutcome returns the outcome that says why check d cannot run on the implementation. If d can run, the state is Held (passed).
-func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) Outcome {
+func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) result.Outcome {
 	if reason, text := s.inapplicable(what, d); reason != "" {
-		return Outcome{State: verdict.Inapplicable, Reason: reason, Evidence: text}
+		return result.Outcome{State: verdict.Inapplicable, Reason: reason, Evidence: text}
 	}
 	if slices.ContainsFunc(d.claiming, func(feature string) bool { return !s.claims(feature) }) {
-		return Outcome{State: verdict.Inapplicable}
+		return result.Outcome{State: verdict.Inapplicable}
 	}
 	o, _ := s.missingCapabilityOutcome(what, d)
 	switch provider := what.Declarations[spec.LoadBalancers]; {
@@ -44,7 +45,7 @@ func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) Out
 	case what.Careful:
 		return blockedAsUnsafeOutcome(hazard.LoadBalancer)
 	case provider == "" && d.Traffic:
-		return Outcome{State: verdict.LeftOut, Evidence: "load-balancers is not declared", TestedBy: ByImplementation}
+		return result.Outcome{State: verdict.LeftOut, Evidence: "load-balancers is not declared", TestedBy: result.ByImplementation}
 	}
 	return o
 }

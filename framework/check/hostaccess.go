@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Most checks send some traffic from the host network. If an implementation declares host-access as served and serves no such
@@ -17,7 +18,7 @@ import (
 // hostPath is the key in Setup.unserved for all traffic from the host network to Services. Its value is false once such traffic has worked.
 var hostPath = trafficPath{client: "host"}
 
-var noHostAccessOmission = Omission{Reason: "the host network reaches no Service, although host-access is declared as served"}
+var noHostAccessOmission = result.Omission{Reason: "the host network reaches no Service, although host-access is declared as served"}
 
 func hostAccessIsMissing() bool {
 	missing, _ := setup.unserved.Load(hostPath)

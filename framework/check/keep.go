@@ -2,10 +2,9 @@ package check
 
 import (
 	"github.com/onsi/ginkgo/v2"
-)
 
-// KeptNamespace is the Evidence.Name under which a failed check lists each namespace that it did not delete (Setup.KeepFailed).
-const KeptNamespace = "kept namespace"
+	"github.com/service-conformance/conformance/internal/result"
+)
 
 // keep reports whether the check's objects are kept for inspection, and records their namespaces. They are not kept if
 // the check has a known deviation, was inconclusive or disturbed, or may have filled a range.
@@ -17,7 +16,7 @@ func (cp *ControlPlane) keep() bool {
 		return false
 	}
 	for _, namespace := range cp.spaces {
-		Record(KeptNamespace, "%s", namespace)
+		Record(result.KeptNamespace, "%s", namespace)
 	}
 	return true
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -29,7 +30,7 @@ func (d *Declaration) isExpectedToFail() bool {
 
 // onlyKnownFailures reports whether known deviations accept every failed case of the running assertion, so that its wait can end early.
 func onlyKnownFailures(cases ...verdict.Case) bool {
-	o := Outcome{Observations: cases}
+	o := result.Outcome{Observations: cases}
 	current.addCheckFacts(&o)
 	return !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool { return !KnownBug(current.declared.Requirements[0], f) })
 }

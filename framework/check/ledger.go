@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -28,8 +29,8 @@ type ledger struct {
 	usedDeciding       bool
 	passedRequirements []spec.ID
 	// untestedRequirements lists the requirements that were not tested, because the cases that would prove them could not run.
-	untestedRequirements []Gap
-	omitted              []Omission
+	untestedRequirements []result.Gap
+	omitted              []result.Omission
 	// partialProofReasons maps each requirement that the assertions prove only in part to the reason.
 	partialProofReasons map[spec.ID]string
 	// inconclusiveReasons maps each requirement that the check could neither pass nor fail to the reason.
@@ -198,18 +199,18 @@ func (r *running) hasAssertedAbout(id spec.ID) bool {
 }
 
 func (l *ledger) isMarkedUntested(id spec.ID) bool {
-	return slices.ContainsFunc(l.untestedRequirements, func(g Gap) bool { return g.Requirement == id })
+	return slices.ContainsFunc(l.untestedRequirements, func(g result.Gap) bool { return g.Requirement == id })
 }
 
 // markUntested marks the current requirements as not tested because the cases that would prove them could not run. If the check has no other
 // requirement to test, markUntested ends the check.
-func markUntested(why *Omission) {
+func markUntested(why *result.Omission) {
 	ginkgo.GinkgoHelper()
 	r, left := current, true
 	note(func(l *ledger) {
 		for _, id := range r.requirementsUnderTest() {
 			if !l.isMarkedUntested(id) {
-				l.untestedRequirements = append(l.untestedRequirements, Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy, code: why.code})
+				l.untestedRequirements = append(l.untestedRequirements, result.Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy, Code: why.Code})
 			}
 		}
 		left = slices.ContainsFunc(r.declared.Requirements, func(id spec.ID) bool { return !l.isMarkedUntested(id) })
@@ -219,7 +220,7 @@ func markUntested(why *Omission) {
 	case len(r.findings) > 0:
 		r.finish()
 	default:
-		why.endCheck()
+		endForOmission(*why)
 	}
 }
 
@@ -229,13 +230,13 @@ func NeedSent(outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if r := current; r != nil && len(r.untestedRequirements) > 0 && len(slices.Concat(outcomes...)) == 0 {
 		r.blockRequirements = r.declared.Requirements
-		markUntested(&Omission{Reason: r.untestedRequirements[0].Reason, TestedBy: r.untestedRequirements[0].TestedBy})
+		markUntested(&result.Omission{Reason: r.untestedRequirements[0].Reason, TestedBy: r.untestedRequirements[0].TestedBy})
 	}
 	return outcomes
 }
 
 // recordOmission records that the running check skips a kind of case that the environment does not allow.
-func recordOmission(o Omission) {
+func recordOmission(o result.Omission) {
 	note(func(l *ledger) {
 		if !slices.Contains(l.omitted, o) {
 			l.omitted = append(l.omitted, o)

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
@@ -25,7 +26,7 @@ func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]
 	ginkgo.GinkgoHelper()
 	if n.description.Careful {
 		note(func(*ledger) { current.reason = verdict.NeedsLoadBalancer })
-		LeaveUnjudged(ByDisruptive, provisionsLoadBalancerReason)
+		LeaveUnjudged(result.ByDisruptive, provisionsLoadBalancerReason)
 	}
 	if name := n.description.LoadBalancer.Class; name != "" {
 		class = &name

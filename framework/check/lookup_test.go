@@ -12,6 +12,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func (p *scriptedDataPlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
@@ -135,7 +136,7 @@ func bodyExpectingRecords(resolver func(candidate.Question) candidate.Resolution
 
 var _ = ginkgo.Describe("records", func() {
 	declareCheck("that are as demanded are met without a control", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution { return answerWithAddresses(q.Name, "10.96.0.7") }, appLookup),
-		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
+		wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 			if hasControlEvidence(f.Result) || len(f.Convergence) != 1 || f.calls != 3 {
 				t.Errorf("%d looks, %+v", f.calls, f.Result)
 			}
@@ -145,7 +146,7 @@ var _ = ginkgo.Describe("records", func() {
 			return emptyAnswer(candidate.Failed)
 		}
 		return answerWithAddresses(q.Name, "10.96.0.7")
-	}, appLookup), wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
+	}, appLookup), wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 6 {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
@@ -157,7 +158,7 @@ var _ = ginkgo.Describe("records", func() {
 	replica := rand.New(rand.NewPCG(1, 2))
 	declareCheck("that one of three replicas gets wrong are all listed", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
 		return answerWithAddresses(q.Name, []string{"10.96.0.7", "10.96.0.7", "10.96.0.8"}[replica.IntN(3)])
-	}, manyLookups...), wantResult{verdict: NonConformant, message: slices.Repeat([]string{"10.96.0.8"}, len(manyLookups))})
+	}, manyLookups...), wantResult{verdict: result.NonConformant, message: slices.Repeat([]string{"10.96.0.8"}, len(manyLookups))})
 	// stale returns a resolver that answers with an outdated address until the given time. The callback maps the elapsed time to that answer's TTL.
 	stale := func(until time.Duration, ttl func(spent time.Duration) int) func(candidate.Question) candidate.Resolution {
 		return func(q candidate.Question) candidate.Resolution {
@@ -171,21 +172,21 @@ var _ = ginkgo.Describe("records", func() {
 	}
 	ages := func(spent time.Duration) int { return 30 - int(spent/time.Second)%30 }
 	declareCheck("that a cache has kept are waited for until their time is over", bodyExpectingRecords(stale(45*time.Second, ages), appLookup),
-		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
+		wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 			if len(f.Evidence) != 1 || f.Evidence[0].Name != "cache" || len(f.Convergence) != 1 || f.Convergence[0].Seconds < 44 {
 				t.Errorf("evidence %+v, convergence %+v", f.Evidence, f.Convergence)
 			}
 		}})
-	declareCheck("that a cache keeps for longer are a violation", bodyExpectingRecords(stale(time.Hour, ages), appLookup), wantResult{verdict: NonConformant, message: []string{"not met within 1m0s\n", "10.96.0.8"}})
+	declareCheck("that a cache keeps for longer are a violation", bodyExpectingRecords(stale(time.Hour, ages), appLookup), wantResult{verdict: result.NonConformant, message: []string{"not met within 1m0s\n", "10.96.0.8"}})
 	declareCheck("that a server makes each time with the same TTL are a violation at once", bodyExpectingRecords(stale(45*time.Second, func(time.Duration) int { return 30 }), appLookup),
-		wantResult{verdict: NonConformant, message: []string{"not met within 30s\n", "10.96.0.8"}})
+		wantResult{verdict: result.NonConformant, message: []string{"not met within 30s\n", "10.96.0.8"}})
 	declareCheck("that differ with ever shorter TTLs are of no cache", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
 		answer := answerWithAddresses(q.Name, "10.96.0."+strconv.Itoa(10+fakeCandidate.calls))
 		answer.TTL = max(1, 100-fakeCandidate.calls)
 		return answer
-	}, appLookup), wantResult{verdict: NonConformant, message: []string{"not met within 30s\n"}})
+	}, appLookup), wantResult{verdict: result.NonConformant, message: []string{"not met within 30s\n"}})
 	declareCheck("that are others are a violation", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution { return answerWithAddresses(q.Name, "10.96.0.8") }, appLookup),
-		wantResult{verdict: NonConformant, message: []string{
+		wantResult{verdict: result.NonConformant, message: []string{
 			"after: the Service is created\nnot met within 30s\n", "✗  app.ns.svc  A", "10.96.0.7", "10.96.0.8",
 		}})
 	declareCheck("that cease to be are a violation", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
@@ -193,21 +194,21 @@ var _ = ginkgo.Describe("records", func() {
 			return emptyAnswer(candidate.NoName)
 		}
 		return answerWithAddresses(q.Name, "10.96.0.7")
-	}, appLookup), wantResult{verdict: NonConformant, message: []string{" times but never remained stable\n", "✗", "no such name"}})
+	}, appLookup), wantResult{verdict: result.NonConformant, message: []string{" times but never remained stable\n", "✗", "no such name"}})
 	declareCheck("that a server withholds which answers others are a violation", bodyExpectingRecords(resolverWithWorkingControl(emptyAnswer(candidate.Unanswered)), appLookup),
-		wantResult{verdict: NonConformant, message: []string{"✗  app.ns.svc", "no answer"}})
+		wantResult{verdict: result.NonConformant, message: []string{"✗  app.ns.svc", "no answer"}})
 	declareCheck("of a server that answers nothing are unknown",
 		bodyExpectingRecords(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.Unanswered) }, appLookup),
-		wantResult{verdict: Unknown, reason: "control: the cluster DNS does not respond to kubernetes.default.svc A: no answer"})
+		wantResult{verdict: result.Unknown, reason: "control: the cluster DNS does not respond to kubernetes.default.svc A: no answer"})
 	declareCheck("that are not there are absent beside a control", bodyExpectingRecords(resolverWithWorkingControl(emptyAnswer(candidate.NoName)), deletedServiceLookup),
-		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
+		wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 			if !hasControlEvidence(f.Result) {
 				t.Error("without a control")
 			}
 		}})
 	declareCheck("of a server that knows nothing are not absent but unknown",
 		bodyExpectingRecords(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.NoName) }, deletedServiceLookup),
-		wantResult{verdict: Unknown, reason: "control: the cluster DNS cannot resolve"})
+		wantResult{verdict: result.Unknown, reason: "control: the cluster DNS cannot resolve"})
 	declareCheck("that are there are not absent", bodyExpectingRecords(resolverWithWorkingControl(answerWithAddresses("gone.ns.svc", "10.96.0.9")), deletedServiceLookup),
-		wantResult{verdict: NonConformant, message: []string{"✗  gone.ns.svc", "no records", "10.96.0.9"}})
+		wantResult{verdict: result.NonConformant, message: []string{"✗  gone.ns.svc", "no records", "10.96.0.9"}})
 })

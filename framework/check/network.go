@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/consulted"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/util/insist"
@@ -136,7 +137,7 @@ func (n *Network) ExternalAddress() netip.Addr { return n.ExternalAddressOf(n.Pr
 func (n *Network) ExternalAddressOf(family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
 	if len(n.plane.ExternalAddresses()) == 0 {
-		LeaveUnjudged(ByOutside, "no external IPs are available for testing")
+		LeaveUnjudged(result.ByOutside, "no external IPs are available for testing")
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -322,7 +323,7 @@ func (n *Network) Patiently(bound time.Duration) time.Duration {
 func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	ginkgo.GinkgoHelper()
 	if !n.virtual {
-		stepReports.send(Step{Wait: d}, time.Now())
+		stepReports.send(result.Step{Wait: d}, time.Now())
 	}
 	Must(n.plane.Pass(ctx, d))
 	n.virtualElapsed.Add(int64(d))

@@ -180,15 +180,6 @@ func (n *Network) HostPort() int {
 	return int(port)
 }
 
-// NodePortBand returns the size of a node port range's lower band (KEP-3668): min(max(16, size/32), 128), or 0 for at most 16 ports.
-func NodePortBand(first, last int) int {
-	size := last - first + 1
-	if size <= 16 {
-		return 0
-	}
-	return min(max(16, size/32), 128)
-}
-
 // processSharePredicate returns a function that reports whether a number belongs to a worker process. The range that starts at first and
 // has the given size is divided round-robin among the processes, which are numbered from 1.
 func processSharePredicate(first, size, processes, process int) func(number int) bool {

@@ -11,59 +11,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
-
-// Values for Result.JudgedBy. Each tells the user what a run needs in order to test a requirement that was not tested.
-const (
-	BySlow           = "--slow"
-	ByLab            = "--tier lab"
-	ByDisruptive     = "--allow-disruptive"
-	ByImplementation = "a declaration in the file of --implementation"
-	ByOutside        = "--outside"
-	ByAnotherRange   = "another --service-cidr"
-	ByFreeRange      = "a range with more that is free"
-	ByZones          = "three nodes in two zones"
-)
-
-const addedNodesAdvice = "--tier lab, or a new kind cluster with kube-proxy"
-
-// adviceByCapability tells the user how to get each capability. An unlisted capability describes the implementation itself,
-// such as being kube-proxy in a certain mode. A check that needs a missing unlisted capability is not applicable.
-var adviceByCapability = map[spec.Capability]string{
-	spec.ChosenServiceCIDR:     "--tier lab, or a cluster with that Service CIDR",
-	spec.ExhaustibleRange:      "--tier lab or kind, or --disposable for a test cluster",
-	spec.LargeServiceCIDR:      "a cluster with a Service CIDR of at least a /20",
-	spec.SmallServiceCIDR:      "--tier lab or kind, or a cluster with a smaller Service CIDR",
-	spec.ThreeNodes:            "a cluster with three schedulable nodes",
-	spec.DualStack:             "a dual-stack cluster, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112",
-	spec.SingleStack:           "a single-stack cluster, such as --service-cidr 10.96.0.0/16",
-	spec.ManageServiceCIDRs:    "--tier lab or kind, or --disposable for a test cluster",
-	spec.ServiceCIDRController: "--tier lab or kind",
-	spec.RestartControlPlane:   "--tier lab or kind",
-	spec.SeveralAPIServers:     "--tier lab or kind",
-	spec.EndpointControllers:   "a cluster that runs the endpoint controllers",
-	spec.RestartControllers:    "--tier lab, or a disposable kind cluster",
-	spec.GarbageCollector:      "--tier kind or cluster",
-	spec.DataPlane:             "a cluster with nodes, and --agent-image",
-	spec.OwnNodes:              addedNodesAdvice,
-	spec.ProxyConfiguration:    addedNodesAdvice,
-	spec.ProxyStops:            "--tier lab, or a disposable kind cluster with kube-proxy or --proxy-daemonset",
-	spec.ProxyMetrics:          "a proxy whose metrics can be read",
-	spec.NarrowLinks:           "--tier lab or kind",
-	spec.RawSockets:            ByLab,
-	spec.PodObjects:            ByLab,
-	spec.OutsideBackends:       ByOutside,
-	spec.VirtualClock:          "an implementation with a virtual clock",
-	spec.SCTP:                  "--tier lab, on a kernel with SCTP",
-	spec.LoadBalancer:          ByOutside,
-	spec.TwoNodes:              "a cluster with two schedulable nodes",
-	spec.ExternalClient:        "a Linux machine that reaches the node ports, or --outside with `conformance outside` on one",
-	spec.RoutedClient:          ByOutside,
-	spec.DNSSearchList:         "a cluster with DNS",
-	spec.ClusterDNS:            "a cluster with DNS",
-	spec.Kubelet:               "--tier kind or cluster",
-}
 
 // SlowAsked reports whether the running check may take minutes: the run includes slow checks, and is not limited to what the MUSTs need (Setup.Essential).
 func SlowAsked() bool { return setup.Slow && !setup.Essential }
@@ -94,7 +44,7 @@ func skip(reason verdict.Reason, text string) {
 func NeedOtherServiceCIDR(which, format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.reason = verdict.OtherServiceCIDR })
-	LeaveUnjudged(strings.TrimSpace(ByAnotherRange+" "+which), format, args...)
+	LeaveUnjudged(strings.TrimSpace(result.ByAnotherRange+" "+which), format, args...)
 }
 
 // NeedSlow ends the check as not tested, unless the run asks for slow checks. If faster checks test the same requirement, see Deepens.
@@ -104,7 +54,7 @@ func NeedSlow(format string, args ...any) {
 		return
 	}
 	note(func(*ledger) { current.reason = verdict.NeedsSlow })
-	LeaveUnjudged(BySlow, format, args...)
+	LeaveUnjudged(result.BySlow, format, args...)
 }
 
 // LeaveUnjudged ends the check as not tested: the requirement applies, but this run cannot test it. The first argument tells the
@@ -120,7 +70,7 @@ func cannot(err error) {
 	ginkgo.GinkgoHelper()
 	u := candidate.AsUnavailable(err)
 	if u.Restriction != "" {
-		omissionForRestriction(u.Restriction).endCheck()
+		endForOmission(omissionForRestriction(u.Restriction))
 	}
 	if u.NotBound {
 		DoesNotBind("%s", u.Reason)
@@ -148,34 +98,34 @@ func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
 
 // missingCapabilityOutcome returns the outcome of check d if the implementation lacks a capability that d needs, and the missing capability.
 // The state verdict.Held (passed) means that d can run: nothing is missing, and d does not depend on an unknown Kubernetes version.
-func (s *Setup) missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
+func (s *Setup) missingCapabilityOutcome(what *candidate.Description, d *Declaration) (result.Outcome, spec.Capability) {
 	missing := s.missingCapabilities(what, d)
 	if len(missing) == 0 && d.needsUnknownVersion(what) {
-		return Outcome{State: verdict.LeftOut, Evidence: versionUnknown, TestedBy: byKnownVersion}, ""
+		return result.Outcome{State: verdict.LeftOut, Evidence: versionUnknown, TestedBy: byKnownVersion}, ""
 	}
 	if len(missing) == 0 {
-		return Outcome{State: verdict.Held}, ""
+		return result.Outcome{State: verdict.Held}, ""
 	}
 	// Blame a failed environment setup only if it accounts for every missing capability.
 	n := missing[0]
 	missing = slices.DeleteFunc(missing, func(n spec.Capability) bool { return what.SetupErrors[n] != "" })
 	if len(missing) == 0 {
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: contract.SetupFailed + what.SetupErrors[n]}, n
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: contract.SetupFailed + what.SetupErrors[n]}, n
 	}
 	// If the data plane is missing, report only that, since the kind of proxy is unknown. Otherwise "not applicable" takes precedence over "not tested".
 	if slices.Contains(missing, spec.DataPlane) {
 		missing = []spec.Capability{spec.DataPlane}
 	}
-	inapplicable := slices.IndexFunc(missing, func(n spec.Capability) bool { return NotApplicableWithout(what, n) })
+	inapplicable := slices.IndexFunc(missing, func(n spec.Capability) bool { return result.NotApplicableWithout(what, n) })
 	n = missing[max(0, inapplicable)]
 	reason := fmt.Sprintf("%s does not offer the capability %s", what.Implementation, n)
 	if name := d.alsoIfClaimed(); n == spec.KubeProxy && name != "" {
 		reason = fmt.Sprintf("it applies only to kube-proxy, and to a proxy whose claim names %s", name)
 	}
 	if inapplicable >= 0 {
-		return Outcome{State: verdict.Inapplicable, Reason: verdict.NoCapability, Evidence: reason}, n
+		return result.Outcome{State: verdict.Inapplicable, Reason: verdict.NoCapability, Evidence: reason}, n
 	}
-	return Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionByCapability[n].Reason, reason), TestedBy: cmp.Or(omissionByCapability[n].TestedBy, adviceByCapability[n])}, n
+	return result.Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionByCapability[n].Reason, reason), TestedBy: cmp.Or(omissionByCapability[n].TestedBy, result.RemedyByCapability[n])}, n
 }
 
 // needed ends the check if the candidate (the implementation under test) lacks a capability that declaration d requires.

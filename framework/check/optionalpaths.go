@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
@@ -29,11 +30,11 @@ var optionalPaths = map[trafficPath]spec.ID{
 }
 
 // unservedPathOmissions has the reason for leaving out an optional path, by its kind of destination.
-var unservedPathOmissions = map[string]*Omission{
-	spec.FeatureExternalIPs: {Reason: "the implementation does not serve external IPs to clients inside the cluster", TestedBy: ByOutside, code: verdict.NeedsLoadBalancer},
+var unservedPathOmissions = map[string]*result.Omission{
+	spec.FeatureExternalIPs: {Reason: "the implementation does not serve external IPs to clients inside the cluster", TestedBy: result.ByOutside, Code: verdict.NeedsLoadBalancer},
 	spec.FeatureLoadBalancer: {
 		Path: "clients inside the cluster to load balancer IPs", Reason: "the proxy may send such traffic to the load balancer, and none stands behind the IPs that checks assign",
-		TestedBy: "a claim that names the profile kube-proxy", code: verdict.NeedsLoadBalancer,
+		TestedBy: "a claim that names the profile kube-proxy", Code: verdict.NeedsLoadBalancer,
 	},
 }
 
@@ -62,7 +63,7 @@ func (p trafficPath) optionalRequirement() spec.ID {
 }
 
 // unservedPathOmission returns why case c is left out if it is on an optional path that has not answered, and otherwise nil.
-func (n *Network) unservedPathOmission(c *Case) *Omission {
+func (n *Network) unservedPathOmission(c *Case) *result.Omission {
 	if current != nil && hostAccessIsMissing() && n.needsHostAccess(c) && !slices.Contains(current.requirementsUnderTest(), spec.ProxyHostAccessDeclared) {
 		return &noHostAccessOmission
 	}

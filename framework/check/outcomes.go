@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -23,10 +24,10 @@ import (
 const noAssertionReason = "the check made no assertion about it in this environment"
 
 // finalOutcome returns how the check ended. It is the default outcome for requirements that have no more specific result.
-func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
+func (r *running) finalOutcome(report *ginkgo.SpecReport) result.Outcome {
 	message := gomegatext.Plain(report.Failure.Message)
-	unknown := func(format string, args ...any) Outcome {
-		return Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
+	unknown := func(format string, args ...any) result.Outcome {
+		return result.Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
 	}
 	if r.shortage != "" { // however the check ended
 		r.dropDataPlaneFindings(func(*Finding) bool { return true })
@@ -38,22 +39,22 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 		if message != "" {
 			message = fmt.Sprintf("; the check then saw: %.300s", strings.Join(strings.Fields(message), " "))
 		}
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
 	case r.withheld.Load() != nil:
 		return blockedAsUnsafeOutcome(*r.withheld.Load())
 	case report.State == types.SpecStatePassed:
-		return Outcome{State: verdict.Held}
+		return result.Outcome{State: verdict.Held}
 	case report.State == types.SpecStateSkipped && r.unjudged:
-		return Outcome{State: verdict.LeftOut, Reason: r.reason, Evidence: report.Failure.Message, TestedBy: r.result.JudgedBy}
+		return result.Outcome{State: verdict.LeftOut, Reason: r.reason, Evidence: report.Failure.Message, TestedBy: r.result.JudgedBy}
 	case report.State == types.SpecStateSkipped:
-		return Outcome{State: verdict.Inapplicable, Reason: cmp.Or(r.reason, verdict.Unsupported), Evidence: report.Failure.Message}
+		return result.Outcome{State: verdict.Inapplicable, Reason: cmp.Or(r.reason, verdict.Unsupported), Evidence: report.Failure.Message}
 	case interrupted(report.State):
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: Interrupted}
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: result.Interrupted}
 	case r.unknown != "" && r.reason == "" && !r.transient && !r.hadEnvironmentError:
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.unknown}
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.unknown}
 	case r.unknown != "":
 		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the timeout may have caused the error
-		return Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
+		return result.Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
 	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // a failure after the timeout does not count
 		r.transient = true
 		return unknown("timed out after %s", r.declared.Timeout)
@@ -66,9 +67,9 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 		Record("not met", "%s", message)
 		return unknown("%s", r.shortage)
 	case r.finished && len(r.findings) > 0: // the check ran to its end; the failures recorded along the way get separate outcomes
-		return Outcome{State: verdict.Held}
+		return result.Outcome{State: verdict.Held}
 	}
-	return Outcome{State: verdict.Violated, Evidence: message}
+	return result.Outcome{State: verdict.Violated, Evidence: message}
 }
 
 // record builds r.result from Ginkgo's report and from the passes and failures that the finished check recorded.
@@ -82,33 +83,33 @@ func (r *running) record(report *ginkgo.SpecReport) {
 	}
 	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusiveReasons)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
 	for _, id := range slices.Concat(r.declared.Requirements, inconclusive) {
-		if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Requirement == id }) {
+		if !slices.ContainsFunc(outcomes, func(o result.Outcome) bool { return o.Requirement == id }) {
 			o := r.outcomeOf(id, end)
 			o.Requirement = id
 			outcomes = append(outcomes, o)
 		}
 	}
-	if end.Reason == verdict.Panicked && !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Reason == verdict.Panicked }) {
+	if end.Reason == verdict.Panicked && !slices.ContainsFunc(outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Panicked }) {
 		outcomes[0].Reason = verdict.Panicked // every requirement had its result before the panic
 	}
 	r.result = r.result.WithOutcomes(outcomes)
-	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.State != verdict.Held }) {
+	if !slices.ContainsFunc(outcomes, func(o result.Outcome) bool { return o.State != verdict.Held }) {
 		r.result.Outcomes = nil // everything passed, so the outcomes would only repeat the verdict
 	}
 }
 
 // failedOutcomes returns an outcome for each claimed requirement that failed. Those of the assertion that ended the check come
 // first. Failures that were recorded earlier (r.findings) are included regardless of how the check ended.
-func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
+func (r *running) failedOutcomes(end result.Outcome) (all []result.Outcome) {
 	add := func(id spec.ID, message string, cases []verdict.Case, incidental, setUp bool) {
 		if setUp {
 			message = "the set-up failed, before the change that the check is about\n" + message
 		}
-		if i := slices.IndexFunc(all, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
+		if i := slices.IndexFunc(all, func(o result.Outcome) bool { return o.Requirement == id }); i >= 0 {
 			all[i].Observations = slices.Concat(all[i].Observations, cases)
 		} else if setup.unclaimed(id) == "" {
 			incidental = incidental || !slices.Contains(r.declared.Requirements, id)
-			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Incidental: incidental, SetUp: setUp})
+			all = append(all, result.Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Incidental: incidental, SetUp: setUp})
 		}
 	}
 	if setUpID := r.setUpRequirementToBlame(r.requirementsUnderTest()); end.State == verdict.Violated && setUpID != "" {
@@ -129,7 +130,7 @@ func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 // otherBehaviorToBlame returns a requirement that the failed probes clearly violate, if its group (sixbehaviors.Behavior) is not the group
 // under test, or else "". For example, a session affinity check may see a remote endpoint respond despite a Local traffic policy.
 func (r *running) otherBehaviorToBlame() spec.ID {
-	failed := (&Outcome{Observations: r.cases}).Facts(false)
+	failed := (&result.Outcome{Observations: r.cases}).Facts(false)
 	id := failed[0].Evident()
 	if sixbehaviors.Of(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return sixbehaviors.Of(f.Evident()) != sixbehaviors.Of(id) }) ||
 		slices.ContainsFunc(r.requirementsUnderTest(), func(own spec.ID) bool {
@@ -141,33 +142,33 @@ func (r *running) otherBehaviorToBlame() spec.ID {
 }
 
 // outcomeOf returns the outcome of requirement id, which has not failed. The parameter end is the outcome of the whole check.
-func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
-	gap := slices.IndexFunc(r.untestedRequirements, func(g Gap) bool { return g.Requirement == id })
+func (r *running) outcomeOf(id spec.ID, end result.Outcome) result.Outcome {
+	gap := slices.IndexFunc(r.untestedRequirements, func(g result.Gap) bool { return g.Requirement == id })
 	switch {
 	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
-		return Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: setup.unclaimed(id)}
+		return result.Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: setup.unclaimed(id)}
 	case r.inconclusiveReasons[id] != "":
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.inconclusiveReasons[id]}
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.inconclusiveReasons[id]}
 	case end.State != verdict.Held && end.State != verdict.Violated:
 		return end
 	case gap >= 0:
-		return Outcome{State: verdict.LeftOut, Reason: r.untestedRequirements[gap].code, Evidence: r.untestedRequirements[gap].Reason, TestedBy: r.untestedRequirements[gap].TestedBy}
+		return result.Outcome{State: verdict.LeftOut, Reason: r.untestedRequirements[gap].Code, Evidence: r.untestedRequirements[gap].Reason, TestedBy: r.untestedRequirements[gap].TestedBy}
 	case r.stoppedEarly, end.State == verdict.Violated && !slices.Contains(r.passedRequirements, id):
 		if r.result.Failure == nil {
-			return Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}
+			return result.Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}
 		}
-		return Outcome{State: verdict.NotReached}
+		return result.Outcome{State: verdict.NotReached}
 	case !r.hasAssertedAbout(id):
-		return Outcome{State: verdict.NoCase, Evidence: noAssertionReason}
+		return result.Outcome{State: verdict.NoCase, Evidence: noAssertionReason}
 	case r.partialProofReasons[id] != "":
-		return Outcome{State: verdict.Bounded, Evidence: r.partialProofReasons[id]}
+		return result.Outcome{State: verdict.Bounded, Evidence: r.partialProofReasons[id]}
 	}
-	return Outcome{State: verdict.Held}
+	return result.Outcome{State: verdict.Held}
 }
 
 // buildFailure returns what a person needs to understand and repeat the failures of a check.
-func (r *running) buildFailure(failures []Outcome, end Outcome, location string) *Failure {
-	f := &Failure{Message: findingsText(r.findings), Location: location, Uses: r.unmetUses, Cases: r.seen}
+func (r *running) buildFailure(failures []result.Outcome, end result.Outcome, location string) *result.Failure {
+	f := &result.Failure{Message: findingsText(r.findings), Location: location, Uses: r.unmetUses, Cases: r.seen}
 	if end.State == verdict.Violated {
 		f.Message = strings.TrimSpace(failures[0].Evidence + "\n\n" + f.Message)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 const realTimeLimit = 50 * time.Millisecond
@@ -58,22 +59,22 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 	declareCheck("makes a demand unknown that one node does not meet, where that node follows nothing else either", func(ctx context.Context, net *Network) {
 		served(net, "node-2", func(node string) bool { return node != "node-2" }, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-1", "node-2")...)
-	}, wantResult{verdict: Unknown, reason: "nodes node-2 did not serve a baseline Service"})
+	}, wantResult{verdict: result.Unknown, reason: "nodes node-2 did not serve a baseline Service"})
 	declareCheck("leaves a demand unmet that one node does not meet, where that node follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", everywhere, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-2")...)
-	}, wantResult{verdict: NonConformant, message: []string{"node-2"}, extraAssertions: hasPace})
+	}, wantResult{verdict: result.NonConformant, message: []string{"node-2"}, extraAssertions: hasPace})
 	declareCheck("leaves a demand unmet that no node meets, where none follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", nowhere, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-2")...)
-	}, wantResult{verdict: NonConformant, message: []string{"node-2"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"node-2"}})
 	for name, c := range map[string]struct {
 		lag  time.Duration
 		want wantResult
 	}{
-		"is unknown if the proxy of the check's own node is throttled": {600 * time.Millisecond, wantResult{verdict: Unknown, reason: "nodes own took"}},
-		"fails if that proxy serves other Services at once":            {0, wantResult{verdict: NonConformant, message: []string{"own"}}},
-		"fails if that proxy serves nothing":                           {time.Hour, wantResult{verdict: NonConformant, message: []string{"own"}}},
+		"is unknown if the proxy of the check's own node is throttled": {600 * time.Millisecond, wantResult{verdict: result.Unknown, reason: "nodes own took"}},
+		"fails if that proxy serves other Services at once":            {0, wantResult{verdict: result.NonConformant, message: []string{"own"}}},
+		"fails if that proxy serves nothing":                           {time.Hour, wantResult{verdict: result.NonConformant, message: []string{"own"}}},
 	} {
 		declareCheck(name, func(ctx context.Context, net *Network) {
 			asked := sync.OnceValue(time.Now)
@@ -86,5 +87,5 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		exposed := false
 		served(net, "node-2", func(string) bool { exposed = true; return true }, func() bool { return exposed })
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-2")...)
-	}, wantResult{verdict: Conformant, extraAssertions: hasPace})
+	}, wantResult{verdict: result.Conformant, extraAssertions: hasPace})
 })

@@ -7,12 +7,13 @@ import (
 
 	"github.com/onsi/ginkgo/v2/types"
 
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // panicOutcome returns the outcome of a check that panicked. That is a bug of the check, whatever the implementation did.
-func panicOutcome(f *types.Failure) Outcome {
-	return Outcome{State: verdict.Inconclusive, Reason: verdict.Panicked, Evidence: fmt.Sprintf(
+func panicOutcome(f *types.Failure) result.Outcome {
+	return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Panicked, Evidence: fmt.Sprintf(
 		"the check itself panicked: %s (%s); report this as a bug of the suite", f.ForwardedPanic, location(panicSite(f.Location)))}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -18,22 +19,22 @@ import (
 
 // The kinds of traffic that cannot be tested in some environments, each with its reason.
 var (
-	noExternalClientOmission = Omission{Path: "external clients", Reason: "this machine cannot reach the node ports of the cluster", TestedBy: adviceByCapability[spec.ExternalClient]}
-	noRoutedClientOmission   = Omission{
+	noExternalClientOmission = result.Omission{Path: "external clients", Reason: "this machine cannot reach the node ports of the cluster", TestedBy: result.RemedyByCapability[spec.ExternalClient]}
+	noRoutedClientOmission   = result.Omission{
 		Path:   "external clients to external IPs, load balancer IPs that a check sets, cluster IPs and pod IPs",
-		Reason: "no external client has routes through the nodes", TestedBy: ByOutside,
+		Reason: "no external client has routes through the nodes", TestedBy: result.ByOutside,
 	}
-	oneSourceAddressOmission = Omission{Path: "external clients with several source IPs", Reason: "the external client has one address", TestedBy: ByOutside}
-	noThirdNodeOmission      = Omission{Path: "a third node", Reason: "fewer than three nodes can run test pods", TestedBy: adviceByCapability[spec.ThreeNodes]}
-	noSecondNodeOmission     = Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: adviceByCapability[spec.TwoNodes]}
+	oneSourceAddressOmission = result.Omission{Path: "external clients with several source IPs", Reason: "the external client has one address", TestedBy: result.ByOutside}
+	noThirdNodeOmission      = result.Omission{Path: "a third node", Reason: "fewer than three nodes can run test pods", TestedBy: result.RemedyByCapability[spec.ThreeNodes]}
+	noSecondNodeOmission     = result.Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: result.RemedyByCapability[spec.TwoNodes]}
 )
 
-var omissionByCapability = map[spec.Capability]Omission{
+var omissionByCapability = map[spec.Capability]result.Omission{
 	spec.TwoNodes: noSecondNodeOmission, spec.ThreeNodes: noThirdNodeOmission, spec.ExternalClient: noExternalClientOmission, spec.RoutedClient: noRoutedClientOmission,
 }
 
 // Omissions returns the kinds of traffic that cannot be tested in the described environment, each with its reason.
-func Omissions(what *candidate.Description) (all []Omission) {
+func Omissions(what *candidate.Description) (all []result.Omission) {
 	switch {
 	case !what.Has(spec.DataPlane):
 		return nil
@@ -81,8 +82,8 @@ type caseSelection struct {
 // omittedCase is a case that cannot run. If the fields unclaimed and missing are both empty, its network path is known to be broken.
 type omittedCase struct {
 	*Case
-	unclaimed string    // the feature or declaration that the case needs and the implementation lacks
-	missing   *Omission // what the test environment lacks for this case
+	unclaimed string           // the feature or declaration that the case needs and the implementation lacks
+	missing   *result.Omission // what the test environment lacks for this case
 }
 
 func (n *Network) selectCases(cases []Case) (s caseSelection) {
@@ -112,7 +113,7 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 // clientFor returns the client that stands in for the given one in this environment, or an Omission if there is none. The host
 // network of another node can stand in for a missing external client, but only for a node port with externalTrafficPolicy Cluster.
 // Local cannot be tested that way, because a proxy may treat traffic from nodes as if the policy were Cluster.
-func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *Omission) {
+func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *result.Omission) {
 	if from.Node != "" && Restricted(candidate.NoHostNetwork) {
 		return from, new(omissionForRestriction(candidate.NoHostNetwork))
 	}
@@ -207,7 +208,7 @@ func (n *Network) recordLeftOut(s *caseSelection) {
 		case count == len(lost):
 			skip(verdict.UsesUnclaimed, unclaimedReason(unclaimed...))
 		case slices.ContainsFunc(lost, func(l omittedCase) bool { return l.missing == nil && l.unclaimed == "" }):
-			markUntested(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
+			markUntested(&result.Omission{Reason: "its cases need a path that does not work for a plain Service either"})
 		default:
 			markUntested(lost[missing].missing)
 		}
@@ -259,10 +260,10 @@ func (n *Network) withAvailableClients(probes []candidate.Probe) []candidate.Pro
 	}
 	probes = slices.Clone(probes)
 	for i := range probes {
-		var missing *Omission
+		var missing *result.Omission
 		probes[i].From, missing = n.clientFor(probes[i].From, probes[i].To)
 		if missing != nil {
-			missing.endCheck()
+			endForOmission(*missing)
 		}
 	}
 	return probes

@@ -14,6 +14,10 @@ import (
 // declared holds the checks of the imported suites. Building Ginkgo's spec tree fills declared.building; declared.all keeps the first full list.
 var declared struct{ all, building []Declaration }
 
+func init() {
+	definition.Declared = func() []definition.Check { return Plan(allChecksIncludingExploring()).Index() }
+}
+
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
 func All() []Declaration {
 	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.exploring })
@@ -101,12 +105,13 @@ func (p Plan) Selected() []Declaration {
 	return slices.DeleteFunc(slices.Clone(p), func(d Declaration) bool { return d.Runs == 0 })
 }
 
-// Index returns the checks as plain data, in the form that is stored with the requirement catalogue. The Go type is not a stable API.
+// Index returns the checks as plain data, in the form that is stored with the requirement catalogue.
 func (p Plan) Index() (all []definition.Check) {
 	for i := range p {
 		d := &p[i]
 		c := definition.Check{Name: d.Name, Stable: checkid.JUnitName(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.deepens}
 		c.Versions, c.Needs = d.Conditions()
+		c.CanFail, c.Slow, c.Exploring = d.CanFail(), d.Slow, d.exploring
 		c.FixedCIDRs, c.NodePorts = d.Ranges()
 		all = append(all, c)
 	}

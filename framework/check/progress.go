@@ -3,17 +3,9 @@ package check
 import (
 	"sync"
 	"time"
-)
 
-// Step is a progress report from a running check. It has either a count (Done, Total and Unit) or a Wait.
-type Step struct {
-	Done  int `json:"done,omitempty"`
-	Total int `json:"total,omitempty"`
-	// Unit is a plural noun, such as "addresses".
-	Unit string `json:"unit,omitempty"`
-	// Wait is the length of a pause that begins now.
-	Wait time.Duration `json:"wait,omitempty"`
-}
+	"github.com/service-conformance/conformance/internal/result"
+)
 
 const (
 	countReportInterval = time.Second
@@ -22,20 +14,20 @@ const (
 
 // Progress shows a count in the progress line, such as "1,200 of 4,094 addresses". It is cheap and safe for concurrent use.
 func Progress(done, total int, unit string) {
-	stepReports.send(Step{Done: done, Total: total, Unit: unit}, time.Now())
+	stepReports.send(result.Step{Done: done, Total: total, Unit: unit}, time.Now())
 }
 
 // stepReporter rate-limits the progress reports of the running check, and drops any that arrive after the check's result.
 type stepReporter struct {
 	mu        sync.Mutex
-	sink      Sink // nil if no check is running, or Setup.ReportSteps is off
-	lastEvent Event
+	sink      result.Sink // nil if no check is running, or Setup.ReportSteps is off
+	lastEvent result.Event
 }
 
 var stepReports stepReporter
 
 // follow is called with each start and result event, to track which check is running.
-func (r *stepReporter) follow(e Event, s *Setup) {
+func (r *stepReporter) follow(e result.Event, s *Setup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sink = nil
@@ -44,7 +36,7 @@ func (r *stepReporter) follow(e Event, s *Setup) {
 	}
 }
 
-func (r *stepReporter) send(s Step, now time.Time) {
+func (r *stepReporter) send(s result.Step, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	due := s.Wait >= minReportedWait

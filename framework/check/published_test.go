@@ -7,6 +7,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var _ = ginkgo.Describe("an assertion on published addresses", func() {
@@ -30,8 +31,8 @@ var _ = ginkgo.Describe("an assertion on published addresses", func() {
 			})
 		}
 	}
-	declareCheck("follows a withdrawn address to its successor", publishing([]netip.Addr{stale}, nil, []netip.Addr{serviceVIP.Addr()}), wantResult{verdict: Conformant})
-	declareCheck("fails for a dead address that stays published", publishing([]netip.Addr{serviceVIP.Addr(), stale}), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
-	declareCheck("fails if no address is published any more", publishing(nil), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
-	declareCheck("fails for dead addresses that keep changing", publishing([]netip.Addr{other}, []netip.Addr{stale}), wantResult{verdict: NonConformant})
+	declareCheck("follows a withdrawn address to its successor", publishing([]netip.Addr{stale}, nil, []netip.Addr{serviceVIP.Addr()}), wantResult{verdict: result.Conformant})
+	declareCheck("fails for a dead address that stays published", publishing([]netip.Addr{serviceVIP.Addr(), stale}), wantResult{verdict: result.NonConformant, message: []string{"10.96.0.8"}})
+	declareCheck("fails if no address is published any more", publishing(nil), wantResult{verdict: result.NonConformant, message: []string{"10.96.0.8"}})
+	declareCheck("fails for dead addresses that keep changing", publishing([]netip.Addr{other}, []netip.Addr{stale}), wantResult{verdict: result.NonConformant})
 })

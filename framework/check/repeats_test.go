@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var _ = ginkgo.Describe("after a requirement has failed", func() {
@@ -29,9 +30,9 @@ var _ = ginkgo.Describe("after a requirement has failed", func() {
 	}
 	const own, other, late = spec.ProxyClusterIPReachable, spec.ProxyUDPForwarded, 25 * time.Second
 
-	declareCheck("fails it again after a quarter of the time", servedAfter(time.Hour, own, ""), wantResult{verdict: NonConformant, message: []string{"not met within 7.5s"}})
-	declareCheck("passes it if it holds at once", servedAfter(0, own, ""), wantResult{verdict: Conformant})
-	declareCheck("gives another requirement its full time", servedAfter(late, other, ""), wantResult{verdict: Conformant})
-	declareCheck("gives a case about another requirement its full time", servedAfter(late, own, other), wantResult{verdict: Conformant})
-	declareCheck("still fails another requirement", servedAfter(time.Hour, other, ""), wantResult{verdict: NonConformant, message: []string{"not met within 30s"}})
+	declareCheck("fails it again after a quarter of the time", servedAfter(time.Hour, own, ""), wantResult{verdict: result.NonConformant, message: []string{"not met within 7.5s"}})
+	declareCheck("passes it if it holds at once", servedAfter(0, own, ""), wantResult{verdict: result.Conformant})
+	declareCheck("gives another requirement its full time", servedAfter(late, other, ""), wantResult{verdict: result.Conformant})
+	declareCheck("gives a case about another requirement its full time", servedAfter(late, own, other), wantResult{verdict: result.Conformant})
+	declareCheck("still fails another requirement", servedAfter(time.Hour, other, ""), wantResult{verdict: result.NonConformant, message: []string{"not met within 30s"}})
 })

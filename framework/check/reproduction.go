@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -28,7 +29,7 @@ const (
 )
 
 // describeFailure fills in the commands, the offending request and the transcript of f. f.Message must already be set.
-func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR string) {
+func (cp *ControlPlane) describeFailure(f *result.Failure, d *Declaration, serviceCIDR string) {
 	defer func() { // the failure must be reported even if it cannot be described
 		if cause := recover(); cause != nil {
 			f.Transcript = &transcript.Transcript{Obstacle: fmt.Sprintf("an internal error occurred while recording the requests: %v", cause)}

@@ -15,15 +15,13 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
-// ByUnrestricted is the advice on how to test the cases that a candidate.Restriction rules out.
-const ByUnrestricted = "a cluster that allows it"
-
-func omissionForRestriction(r candidate.Restriction) Omission {
-	return Omission{Path: r.Cases(), Reason: r.Cause(), TestedBy: ByUnrestricted, code: verdict.Restricted}
+func omissionForRestriction(r candidate.Restriction) result.Omission {
+	return result.Omission{Path: r.Cases(), Reason: r.Cause(), TestedBy: result.ByUnrestricted, Code: verdict.Restricted}
 }
 
 // Restricted reports whether the cluster has restriction r, such as NoHostNetwork. If so, the report lists an omission, and the check must skip those cases.
@@ -39,14 +37,14 @@ func Restricted(r candidate.Restriction) bool {
 func NeedUnrestricted(r candidate.Restriction) {
 	ginkgo.GinkgoHelper()
 	if Restricted(r) {
-		omissionForRestriction(r).endCheck()
+		endForOmission(omissionForRestriction(r))
 	}
 }
 
-// endCheck ends the check as not tested, because it needs the kind of traffic that o says is unavailable.
-func (o Omission) endCheck() {
+// endForOmission ends the check as not tested, because it needs the kind of traffic that o says is unavailable.
+func endForOmission(o result.Omission) {
 	ginkgo.GinkgoHelper()
-	note(func(*ledger) { current.reason = o.code })
+	note(func(*ledger) { current.reason = o.Code })
 	LeaveUnjudged(o.TestedBy, "%s", o.Reason)
 }
 

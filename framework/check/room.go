@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // headroomFactor keeps room for other clients: a check that needs n addresses or ports of a shared range runs only if
@@ -48,7 +49,7 @@ func (cp *ControlPlane) NeedAddresses(ctx context.Context, n int) {
 	maps.DeleteFunc(owners, func(_ netip.Addr, owner string) bool { return strings.HasPrefix(owner, namespacePrefix) })
 	switch {
 	case !fits(headroomFactor * n):
-		LeaveUnjudged(ByFreeRange, "Service CIDR %s has %d free addresses, but the check needs %d at once", cp.CIDR(), usable.Int64()-int64(len(owners)), n)
+		LeaveUnjudged(result.ByFreeRange, "Service CIDR %s has %d free addresses, but the check needs %d at once", cp.CIDR(), usable.Int64()-int64(len(owners)), n)
 	case crowded:
 		TooSlow("other checks hold too many addresses of Service CIDR %s, and this one needs %d at once", cp.CIDR(), n)
 	}
@@ -59,7 +60,7 @@ func (cp *ControlPlane) NeedNodePorts(ctx context.Context, n int) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
 	if free := last - first + 1 - len(cp.NodePortsInUse(ctx)); free < headroomFactor*n {
-		LeaveUnjudged(ByFreeRange, "node port range %d-%d has %d free ports, but the check needs %d at once", first, last, free, n)
+		LeaveUnjudged(result.ByFreeRange, "node port range %d-%d has %d free ports, but the check needs %d at once", first, last, free, n)
 	}
 }
 

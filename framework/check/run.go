@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -92,7 +93,7 @@ var reporting bool
 
 // running is the state of the check that runs in this process; Ginkgo runs one at a time.
 type running struct {
-	result    Result
+	result    result.Result
 	unknown   string         // set when the environment failed
 	transient bool           // what set unknown may pass
 	disturbed string         // the evidence that voids the result
@@ -108,7 +109,7 @@ type running struct {
 	// unmetUses are the features that the unmet cases of a demand use, one list for each kind of case.
 	unmetUses [][]string
 	// seen are the cases of an unmet demand.
-	seen []CaseSeen
+	seen []result.CaseSeen
 	// recorder is set for a check with a timeline.
 	recorder *timeline.Recorder
 	// shortage says how short of memory or CPU the machine was during a traffic check or a wait that timed out; empty if it was not.
@@ -130,11 +131,11 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	}
 	ctx, end := endingWithRun(node)
 	defer end()
-	current = &running{declared: d, ctx: ctx, stop: end, result: Result{
+	current = &running{declared: d, ctx: ctx, stop: end, result: result.Result{
 		Suite: d.Suite, Check: d.Name, Title: d.Title, ServiceCIDR: cidr, Requirements: d.Requirements, Location: d.Location,
 		TimeoutSeconds: d.Timeout.Seconds(),
 	}}
-	emit(Event{Check: d.Name, ServiceCIDR: cidr, Time: time.Now()})
+	emit(result.Event{Check: d.Name, ServiceCIDR: cidr, Time: time.Now()})
 	what := setup.Candidate.Describe()
 	if reason, text := setup.inapplicable(&what, d); reason != "" {
 		skip(reason, text)
@@ -145,7 +146,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		NeedSlow("it takes minutes on a real server")
 	}
 	if setup.omitsAdvisory(d) {
-		LeaveUnjudged(BySlow, "it tests no MUST, and would hold up the run")
+		LeaveUnjudged(result.BySlow, "it tests no MUST, and would hold up the run")
 	}
 	if d.disruptive != "" && inUse(&what) {
 		LeaveUnjudged(byDisposable, "%s", withheldBecause(d.disruptive))
@@ -344,14 +345,14 @@ func Must(err error) {
 
 // Record adds an observation to the evidence of the running check.
 func Record(name, format string, args ...any) {
-	recordEvidence(Evidence{Name: name, Value: fmt.Sprintf(format, args...)})
+	recordEvidence(result.Evidence{Name: name, Value: fmt.Sprintf(format, args...)})
 }
 
-func recordEvidence(e Evidence) {
+func recordEvidence(e result.Evidence) {
 	note(func(*ledger) { current.result.Evidence = append(current.result.Evidence, e) })
 }
 
-func emit(e Event) {
+func emit(e result.Event) {
 	stepReports.follow(e, &setup)
 	if setup.Sink != nil {
 		setup.Sink(e)
@@ -366,26 +367,20 @@ func judge(report ginkgo.SpecReport) {
 	r := &current.result
 	r.Seconds = report.RunTime.Seconds()
 	current.record(&report)
-	if r.Verdict != NotApplicable {
+	if r.Verdict != result.NotApplicable {
 		r.Omitted = current.omitted
 	}
-	if t, requests := current.recorder.Timeline(func(c candidate.Client) string { return clientsText([]candidate.Client{c}) }); t != nil && r.Verdict != NotApplicable && r.Verdict != NotJudged {
-		r.Evidence = append(r.Evidence, Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
+	if t, requests := current.recorder.Timeline(func(c candidate.Client) string { return clientsText([]candidate.Client{c}) }); t != nil && r.Verdict != result.NotApplicable && r.Verdict != result.NotJudged {
+		r.Evidence = append(r.Evidence, result.Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
 	}
 	if setup.Requests > 0 && current.cp != nil {
 		r.Requests = current.cp.journal.commands(setup.Requests)
 	}
-	open := r.Verdict == Unknown && !r.Interrupted()
-	cutShort := slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then
-	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed+current.shortage != "" || cutShort})
+	open := r.Verdict == result.Unknown && !r.Interrupted()
+	cutShort := slices.ContainsFunc(r.Outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then
+	emit(result.Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed+current.shortage != "" || cutShort})
 	current = nil
 }
-
-// EarlierAttempt names the evidence that says why a check was repeated.
-const EarlierAttempt = "first attempt"
-
-// Interrupted is the reason of a verdict that an interruption left unknown.
-const Interrupted = "interrupted"
 
 // interrupted reports whether the check ended because the run was interrupted: whatever it says then, it saw that and no more.
 func interrupted(state types.SpecState) bool {

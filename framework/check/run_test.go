@@ -9,6 +9,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // resultAfterCancel returns the result of a check that failed after its context had ended with cause.
@@ -16,27 +17,27 @@ func resultAfterCancel(t *testing.T, cause error) Result {
 	t.Helper()
 	before := setup
 	defer func() { setup = before }()
-	var result Result
+	var got Result
 	setup.Sink = func(e Event) {
 		if e.Result != nil {
-			result = *e.Result
+			got = *e.Result
 		}
 	}
 	ctx, end := context.WithCancelCause(t.Context())
 	end(cause)
 	current = &running{declared: &Declaration{Requirements: []spec.ID{spec.AllocUnique}, Timeout: time.Minute}, ctx: ctx}
 	judge(ginkgo.SpecReport{State: types.SpecStateFailed, Failure: types.Failure{Message: "expected 1, observed 2", FailureNodeType: types.NodeTypeIt}})
-	return result
+	return got
 }
 
 func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
-	if r := resultAfterCancel(t, errTimedOut); r.Verdict != Unknown || r.Reason != "timed out after 1m0s" || r.Failure != nil {
+	if r := resultAfterCancel(t, errTimedOut); r.Verdict != result.Unknown || r.Reason != "timed out after 1m0s" || r.Failure != nil {
 		t.Errorf("verdict %s, reason %q, failure %v", r.Verdict, r.Reason, r.Failure)
 	}
-	if r := resultAfterCancel(t, errRunEnded); r.Verdict != Unknown || r.Reason != Interrupted {
+	if r := resultAfterCancel(t, errRunEnded); r.Verdict != result.Unknown || r.Reason != result.Interrupted {
 		t.Errorf("verdict %s, reason %q", r.Verdict, r.Reason)
 	}
-	if r := resultAfterCancel(t, nil); r.Verdict != NonConformant {
+	if r := resultAfterCancel(t, nil); r.Verdict != result.NonConformant {
 		t.Errorf("verdict %s of a check that failed in time", r.Verdict)
 	}
 }

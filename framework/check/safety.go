@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/hazard"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
@@ -51,11 +52,11 @@ func toleratesLongestNames(what *candidate.Description) bool {
 
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
-func blockedAsUnsafeOutcome(reason string) Outcome {
+func blockedAsUnsafeOutcome(reason string) result.Outcome {
 	if reason == hazard.LoadBalancer {
-		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancerReason, TestedBy: ByDisruptive}
+		return result.Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancerReason, TestedBy: result.ByDisruptive}
 	}
-	return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(reason), TestedBy: byDisposable}
+	return result.Outcome{State: verdict.LeftOut, Evidence: withheldBecause(reason), TestedBy: byDisposable}
 }
 
 // guard returns a transport that blocks requests that could harm other workloads. The first blocked request ends the check as not tested.

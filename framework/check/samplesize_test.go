@@ -9,6 +9,7 @@ import (
 	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var _ = ginkgo.Describe("the sample of a wait", func() {
@@ -49,7 +50,7 @@ var _ = ginkgo.Describe("the sample of a wait", func() {
 				}
 			}
 			gomega.Expect(passes).To(gomega.BeZero())
-		}, wantResult{verdict: Conformant})
+		}, wantResult{verdict: result.Conformant})
 
 		declareCheck("passes a proxy that "+name+" requests until the deadline", func(ctx context.Context, net *Network) {
 			random, pod := rand.New(rand.NewPCG(2, 0)), start(ctx, net, "app")
@@ -63,7 +64,7 @@ var _ = ginkgo.Describe("the sample of a wait", func() {
 				}, pod)
 				gomega.Expect(passed).To(gomega.BeTrue())
 			}
-		}, wantResult{verdict: Conformant})
+		}, wantResult{verdict: result.Conformant})
 	}
 
 	declareCheck("does not grow for a proxy that is wrong until it has applied the change", func(ctx context.Context, net *Network) {
@@ -76,7 +77,7 @@ var _ = ginkgo.Describe("the sample of a wait", func() {
 			return by(pod)
 		}, pod)
 		gomega.Expect(after).To(gomega.BeNumerically("<=", 3+31+3))
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 
 	declareCheck("reaches each backend that may answer", func(ctx context.Context, net *Network) {
 		random, pods := rand.New(rand.NewPCG(3, 0)), []candidate.Pod{start(ctx, net, "a"), start(ctx, net, "b"), start(ctx, net, "c")}
@@ -86,5 +87,5 @@ var _ = ginkgo.Describe("the sample of a wait", func() {
 			}, pods...)
 			gomega.Expect(passed).To(gomega.BeFalse())
 		}
-	}, wantResult{verdict: Conformant})
+	}, wantResult{verdict: result.Conformant})
 })

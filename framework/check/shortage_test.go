@@ -8,6 +8,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestShortage(t *testing.T) {
@@ -38,11 +39,11 @@ func TestShortage(t *testing.T) {
 }
 
 // judgeCheck returns the result of a check of the given requirement that was in the state r when it ended.
-func judgeCheck(t *testing.T, id spec.ID, r *running, state types.SpecState) (got *Result) {
+func judgeCheck(t *testing.T, id spec.ID, r *running, state types.SpecState) (got *result.Result) {
 	t.Helper()
 	sink := setup.Sink
 	defer func() { setup.Sink, current = sink, nil }()
-	setup.Sink = func(e Event) { got = e.Result }
+	setup.Sink = func(e result.Event) { got = e.Result }
 	current, r.ctx, r.declared = r, t.Context(), &Declaration{Requirements: []spec.ID{id}}
 	judge(types.SpecReport{State: state, Failure: types.Failure{FailureNodeType: types.NodeTypeIt, Message: "not met within 1m0s"}})
 	return got
@@ -53,14 +54,14 @@ func TestUnderShortageOnlyAWrongResponseOfTheAPIServerFails(t *testing.T) {
 	finding := func(id spec.ID) []Finding { return []Finding{{Requirement: id}} }
 	for name, c := range map[string]struct {
 		check *running
-		want  Verdict
+		want  result.Verdict
 	}{
-		"no shortage":              {&running{}, NonConformant},
-		"a timeout":                {&running{shortage: short}, Unknown},
-		"a timeout, then an error": {&running{shortage: short, unknown: "no pod", ledger: ledger{findings: finding(id)}}, Unknown},
-		"a wrong response":         {&running{shortage: short, ledger: ledger{findings: finding(spec.APISpecPreserved)}}, NonConformant},
+		"no shortage":              {&running{}, result.NonConformant},
+		"a timeout":                {&running{shortage: short}, result.Unknown},
+		"a timeout, then an error": {&running{shortage: short, unknown: "no pod", ledger: ledger{findings: finding(id)}}, result.Unknown},
+		"a wrong response":         {&running{shortage: short, ledger: ledger{findings: finding(spec.APISpecPreserved)}}, result.NonConformant},
 	} {
-		if got := judgeCheck(t, id, c.check, types.SpecStateFailed); got.Verdict != c.want || c.check.shortage != "" && got.VerdictOn(id) != Unknown {
+		if got := judgeCheck(t, id, c.check, types.SpecStateFailed); got.Verdict != c.want || c.check.shortage != "" && got.VerdictOn(id) != result.Unknown {
 			t.Errorf("%s: %+v, want %s", name, got, c.want)
 		}
 	}

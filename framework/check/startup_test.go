@@ -9,6 +9,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 type restartableDataPlane struct {
@@ -26,16 +27,16 @@ func (restartableDataPlane) AddNode(_ context.Context, node candidate.Node, _ ca
 
 var _ = ginkgo.Describe("a starting proxy", func() {
 	const limit = 400 * time.Millisecond
-	fails := wantResult{verdict: NonConformant, message: []string{"own"}}
+	fails := wantResult{verdict: result.NonConformant, message: []string{"own"}}
 	for name, c := range map[string]struct {
 		steps string
 		// If late is set, the proxy starts serving once the time limit has expired and the control requests are sent. Otherwise it never does.
 		late bool
 		want wantResult
 	}{
-		"gets extra time on a new node":                  {"add", true, wantResult{verdict: Conformant}},
-		"gets extra time after a restart":                {"add pass restart", true, wantResult{verdict: Conformant}},
-		"gets extra time although another path works":    {"add pass-from-pod", true, wantResult{verdict: Conformant}},
+		"gets extra time on a new node":                  {"add", true, wantResult{verdict: result.Conformant}},
+		"gets extra time after a restart":                {"add pass restart", true, wantResult{verdict: result.Conformant}},
+		"gets extra time although another path works":    {"add pass-from-pod", true, wantResult{verdict: result.Conformant}},
 		"fails if it never serves the path":              {"add", false, fails},
 		"fails if it is late on a path that has worked":  {"add pass", true, fails},
 		"fails if it is late after its startup deadline": {"add expire", true, fails},

@@ -10,13 +10,14 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var _ = ginkgo.Describe("a check with a timeline", func() {
 	const id = "proxy-clusterip-reachable"
 	text := "keeps who answered whom, and not what its controls met"
-	wantResults[id+": "+text] = wantResult{verdict: NonConformant, message: []string{"after: the pod is replaced"}, extraAssertions: func(t *testing.T, f checkRun) {
-		i := slices.IndexFunc(f.Evidence, func(e Evidence) bool { return e.Timeline != nil })
+	wantResults[id+": "+text] = wantResult{verdict: result.NonConformant, message: []string{"after: the pod is replaced"}, extraAssertions: func(t *testing.T, f checkRun) {
+		i := slices.IndexFunc(f.Evidence, func(e result.Evidence) bool { return e.Timeline != nil })
 		if i < 0 {
 			t.Fatalf("no timeline among %+v", f.Evidence)
 		}

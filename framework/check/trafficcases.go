@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -139,6 +140,6 @@ func (n *Network) addressTextWithNodeName(a netip.Addr) string {
 }
 
 // describeCases returns the cases of a failed assertion in three forms: a formatted table, the rows of that table, and structured records.
-func (n *Network) describeCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (string, []CaseSeen, []verdict.Case) {
+func (n *Network) describeCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (string, []result.CaseSeen, []verdict.Case) {
 	return formatCaseTable(step, within, relapses, cases, outcomes), tableRowsForReport(cases, outcomes), n.toReportCases(step, within, relapses, cases, outcomes)
 }

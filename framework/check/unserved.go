@@ -16,14 +16,10 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
-
-// ProbedFeatures returns the features that FindUnserved can try.
-func ProbedFeatures() []string {
-	return []string{spec.FeatureExternalIPs, spec.FeatureLoadBalancer, spec.FeatureSourceRanges, spec.FeatureSCTP}
-}
 
 // FindUnserved returns the given features that the API server accepts but the proxy ignores entirely. A feature counts as
 // ignored if it has no effect for any client, on a minimal Service whose cluster IP works.
@@ -39,7 +35,7 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 		if err := p.startBackendAndClients(ctx); err != nil {
 			return err
 		}
-		for i, feature := range ProbedFeatures() { // try them one by one, so that a bug in a later feature cannot affect an earlier one
+		for i, feature := range verdict.ProbedFeatures() { // try them one by one, so that a bug in a later feature cannot affect an earlier one
 			if !slices.Contains(features, feature) || i >= len(p.addresses) || feature == spec.FeatureSCTP && !what.Has(spec.SCTP) {
 				continue
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/recap"
@@ -181,7 +182,7 @@ func (cp *ControlPlane) findingForViolation(v Violation) Finding {
 		c.Facts.Observed = v.Kind
 	}
 	f.Observations = []verdict.Case{c}
-	f.Context = cp.contextOfAPIFailure(f.journal, &Outcome{Requirement: f.Requirement, Evidence: f.Message})
+	f.Context = cp.contextOfAPIFailure(f.journal, &result.Outcome{Requirement: f.Requirement, Evidence: f.Message})
 	return f
 }
 

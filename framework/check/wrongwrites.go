@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
@@ -30,7 +31,7 @@ func noteWrongWrite(service, format string, args ...any) {
 			return
 		}
 		l.wrongWrite = "the API server did not do what the check asked: " + fmt.Sprintf(format, args...)
-		current.result.Evidence = append(current.result.Evidence, Evidence{Name: "wrong write", Value: l.wrongWrite})
+		current.result.Evidence = append(current.result.Evidence, result.Evidence{Name: "wrong write", Value: l.wrongWrite})
 		for i := range l.findings {
 			l.findings[i].precedesWrongWrite = true
 		}
@@ -144,14 +145,14 @@ func endIfValueLost() {
 }
 
 // blameWrongWrite discards the failures of the data plane that followed a wrong write, and returns how the check then ended.
-func (r *running) blameWrongWrite(end Outcome) Outcome {
+func (r *running) blameWrongWrite(end result.Outcome) result.Outcome {
 	if r.wrongWrite == "" {
 		return end
 	}
 	dropped := r.dropDataPlaneFindings(func(f *Finding) bool { return !f.precedesWrongWrite })
 	failed := end.State == verdict.Violated && slices.ContainsFunc(r.requirementsUnderTest(), inDataPlane)
 	if failed || end.State == verdict.Held && dropped || end.Reason == verdict.Precondition {
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.wrongWrite}
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.wrongWrite}
 	}
 	return end
 }

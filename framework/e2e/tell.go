@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -32,11 +32,11 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 		}
 		results++
 		switch verdict := c.VerdictOn(id); verdict {
-		case check.NotJudged, check.NotApplicable:
+		case result.NotJudged, result.NotApplicable:
 			if why := fmt.Sprintf("%s: %s", words.Result(verdict), c.Line()); !slices.Contains(skipped, why) {
 				skipped = append(skipped, why)
 			}
-		case check.Conformant:
+		case result.Conformant:
 			tested = true
 		default:
 			tested = true
@@ -61,7 +61,7 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 }
 
 // reportUnmetVerdict reports a requirement that failed, that depends on another failed requirement (Blocked), or whose check was inconclusive.
-func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdict check.Verdict) {
+func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdict result.Verdict) {
 	t.Helper()
 	level := spec.Default().Get(id).Level
 	fail := t.Errorf
@@ -69,13 +69,13 @@ func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdi
 		fail = t.Logf
 	}
 	switch {
-	case verdict == check.NonConformant && c.KnownDeviation != nil:
+	case verdict == result.NonConformant && c.KnownDeviation != nil:
 		t.Logf("known deviation: %s: %s", c.DisplayName(), c.KnownDeviation.Reason)
-	case verdict == check.NonConformant:
+	case verdict == result.NonConformant:
 		var text strings.Builder
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("failed (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
-	case verdict == check.Blocked:
+	case verdict == result.Blocked:
 		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(c.ResultOn(id)), level, c.DisplayName(), plaintext.List(c.BlockedBy[id]))
 	case c.Failure != nil:
 		fail("inconclusive (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.DisplayName(), c.Line())

@@ -10,9 +10,9 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/e2e-framework/pkg/envconf"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -29,27 +29,27 @@ func (o *recordingT) hasState(failed, skip bool) bool { return o.failed == faile
 
 func TestAssessmentsTellEveryVerdict(t *testing.T) {
 	const must, should, name = spec.APIPortNamesUnique, spec.AllocNodePortRandom, "the check"
-	unmet := &check.Failure{Message: "expected 1, observed 2", Location: "a.go:1"}
+	unmet := &result.Failure{Message: "expected 1, observed 2", Location: "a.go:1"}
 	deviation := report.Expectations{Deviations: []report.Expectation{{Requirement: must, Reason: "it never did", Own: true}}}
 	for about, c := range map[string]struct {
 		id              spec.ID
-		result          check.Result
+		result          result.Result
 		run             report.Run
 		failed, skipped bool
 		want            string
 	}{
-		"met":                 {id: must, result: check.Result{Verdict: check.Conformant}},
-		"a MUST is not met":   {id: must, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, failed: true, want: "expected 1, observed 2"},
-		"a SHOULD is not met": {id: should, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, want: "failed (SHOULD)"},
-		"known deviation":     {id: must, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, run: report.Run{Expectations: deviation}, want: "known deviation: the check: it never did"},
-		"it has gone":         {id: must, result: check.Result{Verdict: check.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "update the list: it never did"},
-		"not judged":          {id: must, result: check.Result{Verdict: check.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not tested: it takes long (needs --slow)"},
-		"not applicable":      {id: must, result: check.Result{Verdict: check.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
-		"unknown":             {id: must, result: check.Result{Verdict: check.Unknown, Reason: "connection refused"}, failed: true, want: "there is a problem in the test environment: connection refused"},
-		"interrupted":         {id: must, result: check.Result{Verdict: check.Unknown, Outcomes: []check.Outcome{{Requirement: must, State: verdict.Inconclusive, Reason: verdict.Interrupted}}}, failed: true, want: "the run was interrupted"},
-		"undecided":           {id: must, result: check.Result{Verdict: check.NonConformant, Requirements: []spec.ID{should}, Failure: &check.Failure{Message: "no", Violated: []spec.ID{should}, Undecided: []spec.ID{must}}}, failed: true, want: "the check stopped at an earlier failed assertion: no"},
-		"it did not run":      {id: must, result: check.Result{Check: "another", Verdict: check.Conformant}, failed: true, want: "the run has no result"},
-		"it no longer ran":    {id: must, result: check.Result{Check: "another", Verdict: check.Conformant}, run: report.Run{Interrupted: true}, failed: true, want: "interrupted before this check"},
+		"met":                 {id: must, result: result.Result{Verdict: result.Conformant}},
+		"a MUST is not met":   {id: must, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, failed: true, want: "expected 1, observed 2"},
+		"a SHOULD is not met": {id: should, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, want: "failed (SHOULD)"},
+		"known deviation":     {id: must, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, run: report.Run{Expectations: deviation}, want: "known deviation: the check: it never did"},
+		"it has gone":         {id: must, result: result.Result{Verdict: result.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "update the list: it never did"},
+		"not judged":          {id: must, result: result.Result{Verdict: result.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not tested: it takes long (needs --slow)"},
+		"not applicable":      {id: must, result: result.Result{Verdict: result.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
+		"unknown":             {id: must, result: result.Result{Verdict: result.Unknown, Reason: "connection refused"}, failed: true, want: "there is a problem in the test environment: connection refused"},
+		"interrupted":         {id: must, result: result.Result{Verdict: result.Unknown, Outcomes: []result.Outcome{{Requirement: must, State: verdict.Inconclusive, Reason: verdict.Interrupted}}}, failed: true, want: "the run was interrupted"},
+		"undecided":           {id: must, result: result.Result{Verdict: result.NonConformant, Requirements: []spec.ID{should}, Failure: &result.Failure{Message: "no", Violated: []spec.ID{should}, Undecided: []spec.ID{must}}}, failed: true, want: "the check stopped at an earlier failed assertion: no"},
+		"it did not run":      {id: must, result: result.Result{Check: "another", Verdict: result.Conformant}, failed: true, want: "the run has no result"},
+		"it no longer ran":    {id: must, result: result.Result{Check: "another", Verdict: result.Conformant}, run: report.Run{Interrupted: true}, failed: true, want: "interrupted before this check"},
 	} {
 		t.Run(about, func(t *testing.T) {
 			if c.result.Check == "" {
@@ -57,7 +57,7 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 			}
 			c.result.Requirements = append(c.result.Requirements, c.id)
 			var o recordingT
-			reportAssessment(&o, report.Build(c.run, []check.Result{c.result}), c.id, name)
+			reportAssessment(&o, report.Build(c.run, []result.Result{c.result}), c.id, name)
 			if !o.hasState(c.failed, c.skipped) || !strings.Contains(o.text.String(), c.want) || c.want == "" && o.text.Len() > 0 {
 				t.Errorf("failed %v, skipped %v, want %v, %v and %q:\n%s", o.failed, o.skipped, c.failed, c.skipped, c.want, &o.text)
 			}
@@ -71,10 +71,10 @@ func TestAnAssessmentTellsWhatBlocksIt(t *testing.T) {
 	if len(roots) == 0 {
 		t.Fatal("it builds on nothing")
 	}
-	unmet := &check.Failure{Message: "no", Location: "a.go:1"}
-	r := report.Build(report.Run{}, []check.Result{
-		{Check: "root", Requirements: []spec.ID{roots[0]}, Verdict: check.NonConformant, Failure: unmet},
-		{Check: "above", Requirements: []spec.ID{id}, Verdict: check.NonConformant, Failure: unmet},
+	unmet := &result.Failure{Message: "no", Location: "a.go:1"}
+	r := report.Build(report.Run{}, []result.Result{
+		{Check: "root", Requirements: []spec.ID{roots[0]}, Verdict: result.NonConformant, Failure: unmet},
+		{Check: "above", Requirements: []spec.ID{id}, Verdict: result.NonConformant, Failure: unmet},
 	})
 	var o recordingT
 	reportAssessment(&o, r, id, "above")
@@ -86,9 +86,9 @@ func TestAnAssessmentTellsWhatBlocksIt(t *testing.T) {
 // A check that passes on one Service CIDR and is not tested on another must pass, and log the latter.
 func TestARangeThatIsNotJudgedIsToldBesideOneThatIs(t *testing.T) {
 	ids := []spec.ID{spec.APIPortNamesUnique}
-	r := report.Build(report.Run{}, []check.Result{
-		{Check: "c", ServiceCIDR: "10.96.0.0/24", Requirements: ids, Verdict: check.Conformant},
-		{Check: "c", ServiceCIDR: "10.97.0.0/28", Requirements: ids, Verdict: check.NotJudged, Reason: "it is another one"},
+	r := report.Build(report.Run{}, []result.Result{
+		{Check: "c", ServiceCIDR: "10.96.0.0/24", Requirements: ids, Verdict: result.Conformant},
+		{Check: "c", ServiceCIDR: "10.97.0.0/28", Requirements: ids, Verdict: result.NotJudged, Reason: "it is another one"},
 	})
 	var o recordingT
 	reportAssessment(&o, r, ids[0], "c")

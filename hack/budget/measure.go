@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/workload"
-
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"
 	_ "github.com/service-conformance/conformance/suites/proxy"
@@ -32,7 +31,7 @@ var racingRequirements = []spec.ID{
 	spec.AllocRepairUnused, spec.AllocRestartDuringCreates, spec.AllocUpdateFreesOwn,
 }
 
-func budgetGroupOf(r *check.Result) string {
+func budgetGroupOf(r *result.Result) string {
 	if slices.Contains(racingRequirements, r.Requirements[0]) {
 		return racingGroup
 	}
@@ -61,7 +60,7 @@ func measureUsage() (usageCounts, error) {
 	}
 	used, atStart := usageCounts{}, map[string]int64{}
 	var failed []error
-	count := func(e check.Event) {
+	count := func(e result.Event) {
 		r := e.Result
 		if r == nil {
 			for _, q := range quantities {
@@ -69,7 +68,7 @@ func measureUsage() (usageCounts, error) {
 			}
 			return
 		}
-		if r.Verdict == check.NonConformant || r.Verdict == check.Unknown {
+		if r.Verdict == result.NonConformant || r.Verdict == result.Unknown {
 			failed = append(failed, fmt.Errorf("%s is %s, so its counts are incomplete; `conformance run` shows why", e.DisplayName(), r.Verdict))
 		}
 		group := budgetGroupOf(r)

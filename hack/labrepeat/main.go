@@ -27,8 +27,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func main() {
@@ -74,7 +74,7 @@ type series struct {
 	stresses []stress
 	random   *rand.Rand
 
-	seen    map[string]map[check.Verdict][]int
+	seen    map[string]map[result.Verdict][]int
 	reports []*report.Report
 	times   []float64
 }
@@ -86,7 +86,7 @@ func (s *series) run() (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	s.seen = map[string]map[check.Verdict][]int{}
+	s.seen = map[string]map[result.Verdict][]int{}
 	for i, command := range s.commands {
 		under := s.stresses[i%len(s.stresses)]
 		i++
@@ -98,7 +98,7 @@ func (s *series) run() (int, error) {
 		for _, c := range r.Checks {
 			name := c.DisplayName()
 			if s.seen[name] == nil {
-				s.seen[name] = map[check.Verdict][]int{}
+				s.seen[name] = map[result.Verdict][]int{}
 			}
 			s.seen[name][verdictOf(&c)] = append(s.seen[name][verdictOf(&c)], i)
 		}
@@ -141,7 +141,7 @@ func (s *series) run() (int, error) {
 }
 
 // inRuns says which verdict was seen in which runs.
-func inRuns(verdicts map[check.Verdict][]int) string {
+func inRuns(verdicts map[result.Verdict][]int) string {
 	text := ""
 	for _, v := range slices.Sorted(maps.Keys(verdicts)) {
 		text += fmt.Sprintf("; %s in %d runs %v", v, len(verdicts[v]), verdicts[v])
@@ -151,7 +151,7 @@ func inRuns(verdicts map[check.Verdict][]int) string {
 
 // showBoth prints what the check saw in the first run of each verdict.
 func (s *series) showBoth(name string) {
-	shown := map[check.Verdict]bool{}
+	shown := map[result.Verdict]bool{}
 	for i, r := range s.reports {
 		for k := range r.Checks {
 			c := &r.Checks[k]
@@ -173,20 +173,20 @@ func (s *series) showBoth(name string) {
 }
 
 // onlyUndecided reports whether every run that decided the check found the same.
-func onlyUndecided(verdicts map[check.Verdict][]int) bool {
+func onlyUndecided(verdicts map[result.Verdict][]int) bool {
 	decided := 0
 	for v := range verdicts {
-		if v != check.Unknown && v != check.Blocked {
+		if v != result.Unknown && v != result.Blocked {
 			decided++
 		}
 	}
-	return decided <= 1 || decided == 2 && len(verdicts[check.Conformant]) > 0 && len(verdicts[listedIntermittent]) > 0
+	return decided <= 1 || decided == 2 && len(verdicts[result.Conformant]) > 0 && len(verdicts[listedIntermittent]) > 0
 }
 
 // listedIntermittent is the verdict on a check that fails now and then, as a published list of known deviations says.
-const listedIntermittent check.Verdict = "known deviation, intermittent"
+const listedIntermittent result.Verdict = "known deviation, intermittent"
 
-func verdictOf(c *report.CheckVerdict) check.Verdict {
+func verdictOf(c *report.CheckVerdict) result.Verdict {
 	if c.KnownDeviation != nil && c.KnownDeviation.Intermittent {
 		return listedIntermittent
 	}
@@ -194,8 +194,8 @@ func verdictOf(c *report.CheckVerdict) check.Verdict {
 }
 
 // onlyIntermittent reports whether a check is conformant but where it fails as listed: then runs need not agree.
-func onlyIntermittent(verdicts map[check.Verdict][]int) bool {
-	return len(verdicts) == 2 && len(verdicts[check.Conformant]) > 0 && len(verdicts[listedIntermittent]) > 0
+func onlyIntermittent(verdicts map[result.Verdict][]int) bool {
+	return len(verdicts) == 2 && len(verdicts[result.Conformant]) > 0 && len(verdicts[listedIntermittent]) > 0
 }
 
 // once runs a command under stress, and says what that has done.
@@ -233,14 +233,14 @@ func (s *series) once(dir string, command []string, under stress) (_ *report.Rep
 	return &r, did, json.Unmarshal(data, &r)
 }
 
-func total(verdicts map[check.Verdict][]int) (n int) {
+func total(verdicts map[result.Verdict][]int) (n int) {
 	for _, runs := range verdicts {
 		n += len(runs)
 	}
 	return n
 }
 
-func sortedNames(m map[string]map[check.Verdict][]int) []string {
+func sortedNames(m map[string]map[result.Verdict][]int) []string {
 	names := make([]string, 0, len(m))
 	for name := range m {
 		names = append(names, name)

@@ -5,16 +5,16 @@ package main
 import (
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestOnlyDeviationsThatAreListedAsIntermittentMayDiffer(t *testing.T) {
-	of := func(v check.Verdict, known *report.Expectation) *report.CheckVerdict {
-		return &report.CheckVerdict{Result: check.Result{Verdict: v}, KnownDeviation: known}
+	of := func(v result.Verdict, known *report.Expectation) *report.CheckVerdict {
+		return &report.CheckVerdict{Result: result.Result{Verdict: v}, KnownDeviation: known}
 	}
-	good, bad := of(check.Conformant, nil), of(check.NonConformant, nil)
-	listed, intermittent := of(check.NonConformant, &report.Expectation{}), of(check.NonConformant, &report.Expectation{Intermittent: true})
+	good, bad := of(result.Conformant, nil), of(result.NonConformant, nil)
+	listed, intermittent := of(result.NonConformant, &report.Expectation{}), of(result.NonConformant, &report.Expectation{Intermittent: true})
 	for _, c := range []struct {
 		runs []*report.CheckVerdict
 		may  bool
@@ -23,9 +23,9 @@ func TestOnlyDeviationsThatAreListedAsIntermittentMayDiffer(t *testing.T) {
 		{[]*report.CheckVerdict{good, listed}, false},
 		{[]*report.CheckVerdict{good, bad}, false},
 		{[]*report.CheckVerdict{good, intermittent, bad}, false},
-		{[]*report.CheckVerdict{intermittent, of(check.Unknown, nil)}, false},
+		{[]*report.CheckVerdict{intermittent, of(result.Unknown, nil)}, false},
 	} {
-		verdicts := map[check.Verdict][]int{}
+		verdicts := map[result.Verdict][]int{}
 		for i, v := range c.runs {
 			verdicts[verdictOf(v)] = append(verdicts[verdictOf(v)], i)
 		}
@@ -37,17 +37,17 @@ func TestOnlyDeviationsThatAreListedAsIntermittentMayDiffer(t *testing.T) {
 
 func TestOnlyDecidedVerdictsAreCompared(t *testing.T) {
 	for _, c := range []struct {
-		runs []check.Verdict
+		runs []result.Verdict
 		same bool
 	}{
-		{[]check.Verdict{check.Conformant, check.Unknown, check.Blocked}, true},
-		{[]check.Verdict{check.NonConformant, check.Unknown}, true},
-		{[]check.Verdict{check.Conformant, check.NonConformant}, false},
-		{[]check.Verdict{check.Conformant, check.Unknown, check.NonConformant}, false},
-		{[]check.Verdict{check.Conformant, check.NotJudged}, false},
-		{[]check.Verdict{check.Conformant, listedIntermittent, check.Unknown}, true},
+		{[]result.Verdict{result.Conformant, result.Unknown, result.Blocked}, true},
+		{[]result.Verdict{result.NonConformant, result.Unknown}, true},
+		{[]result.Verdict{result.Conformant, result.NonConformant}, false},
+		{[]result.Verdict{result.Conformant, result.Unknown, result.NonConformant}, false},
+		{[]result.Verdict{result.Conformant, result.NotJudged}, false},
+		{[]result.Verdict{result.Conformant, listedIntermittent, result.Unknown}, true},
 	} {
-		verdicts := map[check.Verdict][]int{}
+		verdicts := map[result.Verdict][]int{}
 		for i, v := range c.runs {
 			verdicts[v] = append(verdicts[v], i)
 		}

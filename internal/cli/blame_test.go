@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -48,10 +48,10 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 			both, other := runWithFaults(t, []spec.ID{id, base}, first.Name, second.Name), runWithFaults(t, []spec.ID{id}, second.Name)
 			for _, c := range runWithFaults(t, []spec.ID{id}, first.Name).Checks {
 				same := func(d report.CheckVerdict) bool { return d.DisplayName() == c.DisplayName() }
-				if !c.Violates(id) || other.Checks[slices.IndexFunc(other.Checks, same)].Verdict != check.Conformant {
+				if !c.Violates(id) || other.Checks[slices.IndexFunc(other.Checks, same)].Verdict != result.Conformant {
 					continue // skip a check that does not detect the first fault, or that the second fault breaks by itself
 				}
-				if d := both.Checks[slices.IndexFunc(both.Checks, same)]; d.Effect != check.NonConformant || d.Result.VerdictOn(id) != check.NonConformant {
+				if d := both.Checks[slices.IndexFunc(both.Checks, same)]; d.Effect != result.NonConformant || d.Result.VerdictOn(id) != result.NonConformant {
 					t.Errorf("%s is %s beside the second bug", d.DisplayName(), d.Verdict)
 				}
 			}
@@ -89,7 +89,7 @@ func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "node-port-not-served": spec.FeatureNodePort} {
 		for _, c := range runWithFaults(t, checks, name).Checks {
 			for _, id := range c.Requirements {
-				if on := c.Result.VerdictOn(id); (on == check.NonConformant || on == check.Unknown) && spec.Default().Get(id).Feature != feature {
+				if on := c.Result.VerdictOn(id); (on == result.NonConformant || on == result.Unknown) && spec.Default().Get(id).Feature != feature {
 					t.Errorf("with %s, %s is %s in %s", name, id, on, c.DisplayName())
 				}
 			}
@@ -101,7 +101,7 @@ func TestFocusSelectsTheChecksThatDiagnoseARequirement(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	_, got := runOnReference(t, "--fault", "affinity-not-with-named-target", "--focus", string(spec.ProxyAffinityClientIP), "--fail-fast")
-	if got[spec.ProxyAffinityClientIP] != check.NonConformant {
+	if got[spec.ProxyAffinityClientIP] != result.NonConformant {
 		t.Errorf("the requirement is %s", got[spec.ProxyAffinityClientIP])
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 )
@@ -34,7 +35,7 @@ func printManualSteps(ctx context.Context, out io.Writer, id spec.ID, language s
 	seen := map[string]bool{}
 	err = runner.Run(ctx, runner.Options{
 		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(), Requests: maxShownRequests,
-		Sink: func(e check.Event) {
+		Sink: func(e result.Event) {
 			r := e.Result
 			if r == nil || seen[r.Check] || !slices.Contains(r.Requirements, id) { // print a check once, not for each Service CIDR
 				return
@@ -46,7 +47,7 @@ func printManualSteps(ctx context.Context, out io.Writer, id spec.ID, language s
 	return errors.Join(err, c.Close(context.WithoutCancel(ctx)))
 }
 
-func writeManualSteps(out io.Writer, r *check.Result, language string) {
+func writeManualSteps(out io.Writer, r *result.Result, language string) {
 	say := func(key string, args ...any) string { return words.Say(key, args...).In(language) }
 	title := checkid.Title(r.Check)
 	does := say("explain-by-hand", strconv.Quote(title))
@@ -54,7 +55,7 @@ func writeManualSteps(out io.Writer, r *check.Result, language string) {
 		does = say("explain-by-hand-on", strconv.Quote(title), r.ServiceCIDR)
 	}
 	fmt.Fprintf(out, "\n%s\n", does)
-	if r.Verdict == check.NotApplicable || r.Verdict == check.NotJudged {
+	if r.Verdict == result.NotApplicable || r.Verdict == result.NotJudged {
 		fmt.Fprintf(out, "  %s\n", say("explain-cannot-show", r.Reason))
 		return
 	}

@@ -9,10 +9,11 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-func runOnReference(t *testing.T, args ...string) (*report.Report, map[spec.ID]check.Verdict) {
+func runOnReference(t *testing.T, args ...string) (*report.Report, map[spec.ID]result.Verdict) {
 	t.Helper()
 	dir := t.TempDir()
 	stdout, stderr, _ := runConformance(t, dir, append([]string{"run", "--slow=false", "--seed", "1", "--report-dir", "out"}, args...)...)
@@ -23,7 +24,7 @@ func runOnReference(t *testing.T, args ...string) (*report.Report, map[spec.ID]c
 	if problems := r.Problems(); len(problems) > 0 {
 		t.Errorf("%v: %v", args, problems)
 	}
-	verdicts := map[spec.ID]check.Verdict{}
+	verdicts := map[spec.ID]result.Verdict{}
 	for _, v := range r.Requirements {
 		verdicts[v.ID] = v.Verdict
 	}
@@ -33,30 +34,30 @@ func runOnReference(t *testing.T, args ...string) (*report.Report, map[spec.ID]c
 func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	type verdicts = map[spec.ID]check.Verdict
+	type verdicts = map[spec.ID]result.Verdict
 	for name, c := range map[string]struct {
 		args string
 		want verdicts
 	}{
 		"a /28 has no static band": {
 			"--service-cidr 10.96.0.0/28 --focus alloc-static-whole-lower-band",
-			verdicts{spec.AllocStaticWholeLowerBand: check.NotJudged, spec.AllocStaticUpperBand: check.Conformant},
+			verdicts{spec.AllocStaticWholeLowerBand: result.NotJudged, spec.AllocStaticUpperBand: result.Conformant},
 		},
 		"a broken path costs only its own requirement": {
 			"--fault external-ips-not-served --focus proxy-service-removed --skip *generated:*",
-			verdicts{spec.ProxyServiceRemoved: check.Conformant, spec.ProxyExternalIPReachable: check.NonConformant},
+			verdicts{spec.ProxyServiceRemoved: result.Conformant, spec.ProxyExternalIPReachable: result.NonConformant},
 		},
 		"a failed set-up blocks the check's own requirement": {
 			"--fault cluster-ip-not-served --focus proxy-service-removed --skip *generated:*",
-			verdicts{spec.ProxyServiceRemoved: check.Blocked, spec.ProxyServiceAdded: check.NonConformant},
+			verdicts{spec.ProxyServiceRemoved: result.Blocked, spec.ProxyServiceAdded: result.NonConformant},
 		},
 		"an internal client does not decide a requirement about external ones": {
 			"--lacking external-client --focus proxy-tcp-forwarded --focus proxy-nodeport-reachable --focus proxy-external-local-node-endpoints",
-			verdicts{spec.ProxyTCPForwarded: check.Conformant, spec.ProxyNodePortReachable: check.Conformant, spec.ProxyExternalLocalNodeEndpoints: check.NotJudged},
+			verdicts{spec.ProxyTCPForwarded: result.Conformant, spec.ProxyNodePortReachable: result.Conformant, spec.ProxyExternalLocalNodeEndpoints: result.NotJudged},
 		},
 		"one node does not decide a Local policy": {
 			"--lacking two-nodes --focus proxy-endpoint-added --focus proxy-policy-ready-backends",
-			verdicts{spec.ProxyEndpointAdded: check.Conformant, spec.ProxyPolicyReadyBackends: check.NotJudged},
+			verdicts{spec.ProxyEndpointAdded: result.Conformant, spec.ProxyPolicyReadyBackends: result.NotJudged},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -82,7 +83,7 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 				t.Errorf("checks: %+v", n)
 			}
 			for _, c := range r.Checks { // the generated "pairs" checks adapt to the cluster's size, so they must pass and not be skipped
-				if strings.Contains(c.Check, "generated: pairs ") && c.Requirements[0] == spec.ProxyEveryWay && r.Candidate.Has(spec.TwoNodes) && c.Verdict != check.Conformant {
+				if strings.Contains(c.Check, "generated: pairs ") && c.Requirements[0] == spec.ProxyEveryWay && r.Candidate.Has(spec.TwoNodes) && c.Verdict != result.Conformant {
 					t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 				}
 			}

@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
@@ -125,7 +126,7 @@ func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Verdict != check.Conformant || slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Suite != "apischema" }) {
+	if r.Verdict != result.Conformant || slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Suite != "apischema" }) {
 		t.Errorf("the verdict is %s, and checks of other suites ran", r.Verdict)
 	}
 }
@@ -144,7 +145,7 @@ func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 	}
 	want := spec.ExpandProfiles([]spec.Profile{spec.ProfileDistribution})
 	if len(r.Profiles) != len(want) || slices.ContainsFunc(r.Profiles, func(p report.ProfileVerdict) bool {
-		return !slices.Contains(want, p.Profile) || p.Verdict != check.Conformant
+		return !slices.Contains(want, p.Profile) || p.Verdict != result.Conformant
 	}) {
 		t.Errorf("profiles %+v, want %v conformant", r.Profiles, want)
 	}
@@ -152,10 +153,10 @@ func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 
 // The capabilities that a check requires determine whether it is out of scope for certification. The reason in its result does not.
 func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
-	var results []check.Result
+	var results []result.Result
 	for _, d := range check.All() {
 		if id := d.Requirements[0]; id == spec.AllocRecordSurvivesRestart || id == spec.APIPortNamesUnique {
-			results = append(results, check.Result{Suite: d.Suite, Check: d.Name, Requirements: d.Requirements, Verdict: check.NotJudged, Reason: "it needs the lab"})
+			results = append(results, result.Result{Suite: d.Suite, Check: d.Name, Requirements: d.Requirements, Verdict: result.NotJudged, Reason: "it needs the lab"})
 		}
 	}
 	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", Capabilities: []spec.Capability{spec.SingleStack}}
@@ -188,18 +189,18 @@ func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testin
 // makeCheckFail turns a passed check at or after index i of r into a failure, and recomputes the verdicts.
 func makeCheckFail(r *report.Report, i int) {
 	r.Checks[i].Outcomes = nil
-	var results []check.Result
+	var results []result.Result
 	for _, c := range r.Checks {
 		results = append(results, c.Result)
 	}
 	// Pick a check of a MUST requirement, because only those can fail the run.
-	i += slices.IndexFunc(results[i:], func(c check.Result) bool {
-		return c.Verdict == check.Conformant && slices.ContainsFunc(r.Requirements, func(q report.RequirementVerdict) bool {
+	i += slices.IndexFunc(results[i:], func(c result.Result) bool {
+		return c.Verdict == result.Conformant && slices.ContainsFunc(r.Requirements, func(q report.RequirementVerdict) bool {
 			return q.Level == spec.Must && slices.Equal(c.Requirements, []spec.ID{q.ID})
 		})
 	})
-	results[i].Verdict, results[i].Evidence = check.NonConformant, nil
-	results[i].Failure = &check.Failure{Message: "expected one thing, observed another", Location: "suites/x.go:1"}
+	results[i].Verdict, results[i].Evidence = result.NonConformant, nil
+	results[i].Failure = &result.Failure{Message: "expected one thing, observed another", Location: "suites/x.go:1"}
 	built := report.Build(report.Run{SuiteVersion: r.SuiteVersion, Candidate: r.Candidate, Started: r.Started, Seed: r.Seed, Planned: len(results), Selection: r.Selection, Submitter: r.Submitter}, results)
 	built.Seconds = r.Seconds
 	*r = *built
@@ -353,7 +354,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	edited, editedWhole := editing(intact), editing(whole)
 	edited("a check fewer", func(r *report.Report) { r.Checks = r.Checks[1:] })
 	edited("a check fewer, counted", func(r *report.Report) {
-		var results []check.Result
+		var results []result.Result
 		for _, c := range r.Checks[1:] {
 			results = append(results, c.Result)
 		}
@@ -365,7 +366,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	edited("a check of nothing", func(r *report.Report) { r.Checks[0].Requirements = nil })
 	edited("a check of the future", func(r *report.Report) { r.Checks[0].Requirements = []spec.ID{"alloc-of-the-future"} })
 	edited("a verdict that there is not", func(r *report.Report) { r.Checks[0].Verdict = "excellent" })
-	edited("unknown without a reason", func(r *report.Report) { r.Checks[0].Verdict = check.Unknown })
+	edited("unknown without a reason", func(r *report.Report) { r.Checks[0].Verdict = result.Unknown })
 	edited("conformant with a reason", func(r *report.Report) { r.Checks[0].Reason = "it was not judged" })
 	edited("better counts", func(r *report.Report) { r.Summary.Requirements.Conformant++ })
 	edited("better profiles", func(r *report.Report) { r.Profiles[0].Requirements.Conformant++ })
@@ -420,15 +421,15 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		edit(r, &r.Checks[i])
 		add(name, bundleWithReport(t, intact, r))
 	}
-	hidden("hidden: the verdict of the run", func(r *report.Report, _ *report.CheckVerdict) { r.Verdict = check.Conformant })
-	hidden("hidden: the verdict of the check", func(_ *report.Report, c *report.CheckVerdict) { c.Verdict = check.Conformant })
+	hidden("hidden: the verdict of the run", func(r *report.Report, _ *report.CheckVerdict) { r.Verdict = result.Conformant })
+	hidden("hidden: the verdict of the check", func(_ *report.Report, c *report.CheckVerdict) { c.Verdict = result.Conformant })
 	hidden("hidden: the failure", func(_ *report.Report, c *report.CheckVerdict) { c.Failure = nil })
-	hidden("hidden: verdict and failure", func(_ *report.Report, c *report.CheckVerdict) { c.Verdict, c.Failure = check.Conformant, nil })
+	hidden("hidden: verdict and failure", func(_ *report.Report, c *report.CheckVerdict) { c.Verdict, c.Failure = result.Conformant, nil })
 	hidden("hidden: not applicable", func(_ *report.Report, c *report.CheckVerdict) {
-		c.Verdict, c.Failure, c.Reason = check.NotApplicable, nil, ""
+		c.Verdict, c.Failure, c.Reason = result.NotApplicable, nil, ""
 	})
 	hidden("hidden: blocked", func(_ *report.Report, c *report.CheckVerdict) {
-		c.Verdict, c.BlockedBy = check.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {"proxy-cluster-ip-reached"}}
+		c.Verdict, c.BlockedBy = result.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {"proxy-cluster-ip-reached"}}
 	})
 	hidden("hidden: an excuse of its own", func(r *report.Report, c *report.CheckVerdict) {
 		addKnownDeviation(r, report.Expectation{Requirement: c.Requirements[0], Reason: "it is so"})
@@ -455,7 +456,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 }
 
 func addKnownDeviation(r *report.Report, x report.Expectation) {
-	var results []check.Result
+	var results []result.Result
 	for _, c := range r.Checks {
 		results = append(results, c.Result)
 	}

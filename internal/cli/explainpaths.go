@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 )
@@ -21,10 +22,10 @@ func explainOmittedPaths(ctx context.Context, out io.Writer, id spec.ID, languag
 	if err != nil {
 		return harnessError("%w", err)
 	}
-	var omitted []check.Omission
+	var omitted []result.Omission
 	err = runner.Run(ctx, runner.Options{
 		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(),
-		Sink: func(e check.Event) {
+		Sink: func(e result.Event) {
 			if e.Result == nil {
 				return
 			}

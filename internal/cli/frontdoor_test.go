@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
@@ -78,7 +79,7 @@ func TestListShowsWhatARunTests(t *testing.T) {
 		isListed := slices.ContainsFunc(listed, func(d check.Declaration) bool { return d.Name == c.Check })
 		if spec.Default().Get(c.Requirements[0]).Feature == "DryRun" {
 			excluded++
-			if isListed || c.Verdict != check.NotApplicable {
+			if isListed || c.Verdict != result.NotApplicable {
 				t.Errorf("%s is %s, listed: %v", c.Check, c.Verdict, isListed)
 			}
 		} else if !isListed {

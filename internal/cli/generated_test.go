@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
@@ -104,7 +104,7 @@ func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 			dir := t.TempDir()
 			stdout, stderr, code := runConformance(t, dir, "run", "--seed", "1", "--fault", faults, "--focus", "*generated: "+c.focus, "--report-dir", "out")
 			r, err := report.Open(filepath.Join(dir, "out"))
-			if err != nil || (code != report.ExitConformant) != fails || (r.ByID()[c.want].Verdict == check.NonConformant) != fails {
+			if err != nil || (code != report.ExitConformant) != fails || (r.ByID()[c.want].Verdict == result.NonConformant) != fails {
 				t.Errorf("%s: exit code %d, %v\n%s%s", faults, code, err, stdout, stderr)
 			}
 		}
@@ -209,7 +209,7 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 		t.Fatal(err)
 	}
 	violated := []spec.ID{spec.ProxyHairpin, spec.ProxyExternalLocalDrops}
-	var undeclared []check.Outcome
+	var undeclared []result.Outcome
 	build := func(diagnosed bool, expected ...spec.ID) *report.Report {
 		r, err := report.Decode(files[report.JSONFile])
 		if err != nil {
@@ -219,11 +219,11 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 		for _, id := range expected {
 			run.Expectations.Deviations = append(run.Expectations.Deviations, report.Expectation{Requirement: id, Check: "*: generated: *", Reason: "Known."})
 		}
-		var results []check.Result
+		var results []result.Result
 		for _, c := range r.Checks {
 			if strings.HasSuffix(c.Check, "generated: pairs 1") {
-				c.Result.Verdict, c.Requirements = check.NonConformant, slices.Concat(c.Requirements, violated)
-				c.Failure = &check.Failure{Message: "two failures", Location: "suites/x.go:1", Violated: violated, Diagnosed: diagnosed}
+				c.Result.Verdict, c.Requirements = result.NonConformant, slices.Concat(c.Requirements, violated)
+				c.Failure = &result.Failure{Message: "two failures", Location: "suites/x.go:1", Violated: violated, Diagnosed: diagnosed}
 				if undeclared != nil {
 					c.Result = c.WithOutcomes(append(c.Recorded(), undeclared...))
 				}
@@ -245,7 +245,7 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	}
 	// If a check reports on a requirement that it did not declare, "inconclusive" is valid but "passed" is not.
 	for state, valid := range map[verdict.State]bool{verdict.Inconclusive: true, verdict.Held: false} {
-		undeclared = []check.Outcome{{Requirement: spec.ProxyUDPForwarded, State: state, Evidence: "a probe failed"}}
+		undeclared = []result.Outcome{{Requirement: spec.ProxyUDPForwarded, State: state, Evidence: "a probe failed"}}
 		if _, findings, _ := bundle.Verify(bundleWithReport(t, files, build(true)), suite); (len(findings) == 0) != valid {
 			t.Errorf("%s: findings %q", state, findings)
 		}
@@ -266,7 +266,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, stdout, stderr)
 	}
 	for _, c := range r.Checks {
-		if c.Verdict != check.Conformant {
+		if c.Verdict != result.Conformant {
 			t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -67,7 +68,7 @@ func TestLeakedNodePorts(t *testing.T) {
 // A rejected create request must not be blamed for addresses that earlier dry runs leaked. If that request does leak, the check must still fail.
 func TestAddressesThatLeakedEarlier(t *testing.T) {
 	t.Parallel()
-	for want, faults := range map[check.Verdict][]*fault.Fault{check.Conformant: nil, check.NonConformant: {fault.Named("refused-dual-stack-keeps-address")}} {
+	for want, faults := range map[result.Verdict][]*fault.Fault{result.Conformant: nil, result.NonConformant: {fault.Named("refused-dual-stack-keeps-address")}} {
 		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/20,fd00:10:96::/112", faults: fault.Of(fault.Named("dry-run-reserves")).With(faults...)})
 		for range 400 {
 			_, err := s.admin.CoreV1().Services(metav1.NamespaceDefault).Create(t.Context(), check.Service("tried"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
@@ -158,7 +159,7 @@ func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
 	t.Parallel()
 	for _, d := range check.All() {
 		for _, name := range []string{d.Name, checkid.JUnitName(d.Name)} {
-			s := runner.Selection{Focus: splitCheckPatterns([]string{check.DisplayName(name, "10.96.0.0/16,fd00::/112")})}
+			s := runner.Selection{Focus: splitCheckPatterns([]string{result.DisplayName(name, "10.96.0.0/16,fd00::/112")})}
 			if len(s.Focus) != 1 || s.Divided([]check.Declaration{d}) != 1 {
 				t.Errorf("%q selects %q", name, s.Focus)
 			}

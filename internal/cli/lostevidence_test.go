@@ -14,15 +14,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/report"
-	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -163,7 +162,7 @@ func TestDuplicatesStandBesideAnUnansweredRequest(t *testing.T) {
 			w.WriteHeader(response.Code)
 			w.Write(body)
 		}
-		if r, stdout := m.run(t, code, "--parallel 1 --focus alloc-concurrent-dynamic"); duplicates > 0 && r.ByID()[spec.AllocUnique].Verdict != check.NonConformant {
+		if r, stdout := m.run(t, code, "--parallel 1 --focus alloc-concurrent-dynamic"); duplicates > 0 && r.ByID()[spec.AllocUnique].Verdict != result.NonConformant {
 			t.Errorf("no duplicate is reported:\n%s", stdout)
 		}
 	}

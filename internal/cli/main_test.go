@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
@@ -96,13 +97,13 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 	for _, c := range []struct {
 		args string
 		code int
-		want check.Verdict
+		want result.Verdict
 	}{
 		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --seed 7", report.ExitConformant, report.InPart},
 		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --seed 7 --parallel 2", report.ExitConformant, report.InPart},
-		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --fault lower-band-first", report.ExitNonConformant, check.NonConformant},
+		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --fault lower-band-first", report.ExitNonConformant, result.NonConformant},
 		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/27,fd00:10:96::/123", report.ExitConformant, report.InPart},
-		{"run --focus alloc-upper-band-first --feature KubeProxy", report.ExitUnknown, check.NotApplicable},
+		{"run --focus alloc-upper-band-first --feature KubeProxy", report.ExitUnknown, result.NotApplicable},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			stdout, stderr, code := runConformance(t, dir, append(strings.Fields(c.args), "--report-dir", "out", "--skip", "*added ServiceCIDRs*")...)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
@@ -30,9 +30,9 @@ func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 	}) {
 		r, _ := runOnReference(t, "--parallel", "1", "--fault", c.faults, "--focus", c.focus)
 		var got []spec.ID
-		for _, result := range r.Checks {
-			for _, id := range result.Requirements {
-				if v := result.Result.VerdictOn(id); v == check.NonConformant || v == check.Unknown {
+		for _, res := range r.Checks {
+			for _, id := range res.Requirements {
+				if v := res.Result.VerdictOn(id); v == result.NonConformant || v == result.Unknown {
 					got = append(got, id)
 				}
 			}

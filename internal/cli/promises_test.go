@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
@@ -106,7 +106,7 @@ func TestTrafficLeftToTheLoadBalancerIsOutOfScope(t *testing.T) {
 	t.Parallel()
 	const id = spec.ProxyLoadBalancerFromCluster
 	r := promiseCase{"", "--variant another-proxy --fault load-balancer-not-from-inside --focus proxy-loadbalancer-reachable-1," + string(id) + "-1", 0, nil}.run(t)
-	if got := r.ByID()[id]; got.Verdict != check.NotJudged || !got.OutOfScope {
+	if got := r.ByID()[id]; got.Verdict != result.NotJudged || !got.OutOfScope {
 		t.Errorf("%+v, want not tested and out of scope", got)
 	}
 }

@@ -10,21 +10,21 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
-func profileVerdict(r *report.Report, name spec.Profile) check.Verdict {
+func profileVerdict(r *report.Report, name spec.Profile) result.Verdict {
 	for _, p := range r.Profiles {
 		if p.Profile == name {
 			return p.Verdict
 		}
 	}
-	return check.NotApplicable
+	return result.NotApplicable
 }
 
 // The test verifies the laws of package verdict (see docs/contributing/architecture.md) on outcomes that real checks record.
@@ -36,12 +36,12 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 	for range 6 {
 		bug, other := faults[random.IntN(len(faults))], faults[random.IntN(len(faults))]
 		id := bug.Breaks[0]
-		run := func(more ...string) (*report.Report, check.Verdict) {
+		run := func(more ...string) (*report.Report, result.Verdict) {
 			r, verdicts := runOnReference(t, append([]string{"--parallel=1", "--fault", bug.Name, "--focus", string(id)}, more...)...)
 			return r, verdicts[id]
 		}
 		r, alone := run()
-		if _, both := run("--fault", other.Name, "--focus", string(other.Breaks[0])); alone != check.NonConformant || both == check.Conformant {
+		if _, both := run("--fault", other.Name, "--focus", string(other.Breaks[0])); alone != result.NonConformant || both == result.Conformant {
 			t.Errorf("law 1: %s is %s with %s, and %s if %s is added", id, alone, bug.Name, both, other.Name)
 		}
 		// Claim a few more profiles, because some requirements depend on another feature: a health check node port needs a load balancer.
@@ -49,7 +49,7 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 		if _, narrow := run("--profile", claim); narrow != alone {
 			t.Errorf("law 2: with %s, %s is %s under its own profile", bug.Name, id, narrow)
 		}
-		var all, passes []check.Result
+		var all, passes []result.Result
 		for _, c := range r.Checks {
 			all = append(all, c.Result)
 			if c.Failure == nil {
@@ -57,7 +57,7 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 			}
 		}
 		whole := report.Run{Candidate: r.Candidate, Selection: r.Selection, Planned: len(all)}
-		if lost := report.Build(whole, passes); lost.ExitCode() == 0 || profileVerdict(lost, spec.Default().Get(id).Profile) == check.Conformant {
+		if lost := report.Build(whole, passes); lost.ExitCode() == 0 || profileVerdict(lost, spec.Default().Get(id).Profile) == result.Conformant {
 			t.Errorf("law 3: without the failures of %s, the run is %s", bug.Name, lost.Verdict)
 		}
 		for _, b := range r.Behaviors() {
@@ -82,7 +82,7 @@ func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
 		"--fault external-ip-first-port --focus proxy-external-ip-*,proxy-every-way,proxy-captures-protocol":                                false,
 	} {
 		r, _ := runOnReference(t, strings.Fields(args)...)
-		if got := profileVerdict(r, spec.ProfileCore); r.ExitCode() != 1 || (got == check.NonConformant) != failsCore {
+		if got := profileVerdict(r, spec.ProfileCore); r.ExitCode() != 1 || (got == result.NonConformant) != failsCore {
 			t.Errorf("%s: exit code %d, and core is %s", args, r.ExitCode(), got)
 		}
 	}
@@ -115,7 +115,7 @@ func TestTrafficToANodePortThatWasAllocatedTwiceFailsTheAllocation(t *testing.T)
 	t.Parallel()
 	for faults, policiesFail := range map[string]bool{"node-port-given-twice": false, "node-port-given-twice,external-local-falls-back": true} {
 		r, _ := runOnReference(t, "--seed", "1", "--fault", faults, "--focus", "proxy-every-way-4,proxy-every-way-6,proxy-backend-change-transparent-4")
-		if got := r.ByID()[spec.AllocNodePortConcurrentDynamic].Verdict; got != check.NonConformant {
+		if got := r.ByID()[spec.AllocNodePortConcurrentDynamic].Verdict; got != result.NonConformant {
 			t.Errorf("%s: the allocation is %s", faults, got)
 		}
 		for _, b := range r.Behaviors() {
@@ -130,7 +130,7 @@ func TestAServerWithoutProtobufFailsOnlyThatRequirement(t *testing.T) {
 	t.Parallel()
 	r, _ := runOnReference(t, "--fault", "protobuf-refused", "--focus", "api-content-protobuf,proxy-internal-local-drops-1,alloc-unique-1")
 	for id, q := range r.ByID() {
-		if (q.Verdict == check.NonConformant) != (id == spec.APIContentProtobuf) || q.Verdict == check.Unknown {
+		if (q.Verdict == result.NonConformant) != (id == spec.APIContentProtobuf) || q.Verdict == result.Unknown {
 			t.Errorf("%s is %s", id, q.Verdict)
 		}
 	}
@@ -148,7 +148,7 @@ func TestEachRequirementShowsOnlyItsOwnFailedCases(t *testing.T) {
 		}
 	}
 	for id := range to {
-		if got := r.ByID()[id].Verdict; got != check.NonConformant {
+		if got := r.ByID()[id].Verdict; got != result.NonConformant {
 			t.Errorf("%s is %s", id, got)
 		}
 	}

@@ -30,10 +30,10 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
@@ -128,7 +128,7 @@ type recorderOptions struct {
 // recording is the output of a process started with runAsRecorderEnvVar.
 type recording struct {
 	Sent    []recordedRequest `json:"sent"` // requests of data plane checks; the fake cluster records all others
-	Results []check.Result    `json:"results"`
+	Results []result.Result   `json:"results"`
 }
 
 func runChecksAndPrintRequests() int {
@@ -156,7 +156,7 @@ func runChecksAndPrintRequests() int {
 		}
 		return runner.Run(context.Background(), runner.Options{
 			Selection: selection, Candidate: &hybridCandidate{c, behind, &r}, Parallel: 1, Seed: 1,
-			Sink: func(e check.Event) {
+			Sink: func(e result.Event) {
 				if e.Result != nil {
 					out.Results = append(out.Results, *e.Result)
 				}
@@ -211,13 +211,13 @@ func runRecorderProcess(t *testing.T, o recorderOptions) recording {
 		t.Fatal(err)
 	}
 	decided := 0
-	for _, result := range rec.Results {
-		switch result.Verdict {
-		case check.Conformant:
+	for _, got := range rec.Results {
+		switch got.Verdict {
+		case result.Conformant:
 			decided++
-		case check.NotApplicable, check.NotJudged:
+		case result.NotApplicable, result.NotJudged:
 		default: // any other verdict means that the check stopped early, so some of its requests are not recorded
-			t.Errorf("%s is %s: %s %+v", result.Check, result.Verdict, result.Reason, result.Failure)
+			t.Errorf("%s is %s: %s %+v", got.Check, got.Verdict, got.Reason, got.Failure)
 		}
 	}
 	if decided < 400 {

@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func newReportBadge() *cobra.Command {
@@ -20,7 +20,7 @@ func newReportBadge() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := readReport(args[0])
-			if err == nil && r.Verdict == check.Conformant && isBundle(args[0]) {
+			if err == nil && r.Verdict == result.Conformant && isBundle(args[0]) {
 				_, err = readVerifiedReport(args[0])
 			}
 			if err != nil {

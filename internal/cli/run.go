@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/util/owned"
@@ -110,19 +110,19 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 			signalHandler.setExitCode(r.ExitCode())
 		}
 	}
-	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
+	finished, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
 		if enterErr != nil {
 			return nil, enterErr
 		}
 		return f.selectedTier().provision(ctx, f, p)
 	})
-	f.reportWritten = result != nil
+	f.reportWritten = finished != nil
 	if !f.reportWritten {
 		f.reportFailedSetUp(p, f.setResultsAsideOnError(err))
-	} else if len(result.Parts) > 0 && (result.Interrupted || result.Verdict == check.Unknown) {
+	} else if len(finished.Parts) > 0 && (finished.Interrupted || finished.Verdict == result.Unknown) {
 		fmt.Fprintln(out, "to continue, repeat the command with --resume")
 	}
-	return exitErrorFor(ctx, result, err)
+	return exitErrorFor(ctx, finished, err)
 }
 
 // reportFailedSetUp reports a run that could not start. It writes only the JUnit files, with each check as an error, so that a dashboard

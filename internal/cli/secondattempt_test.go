@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
@@ -19,13 +19,13 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 		timeouts int64
 		parallel string
 		code     int
-		verdict  check.Verdict
+		verdict  result.Verdict
 		first    bool // whether a result must record a failed first attempt
 	}{
-		"never":              {0, "2", report.ExitConformant, check.Conformant, false},
-		"once":               {1, "2", report.ExitConformant, check.Conformant, true},
-		"once, in a process": {1, "1", report.ExitConformant, check.Conformant, true},
-		"always":             {1 << 40, "2", report.ExitUnknown, check.Unknown, true},
+		"never":              {0, "2", report.ExitConformant, result.Conformant, false},
+		"once":               {1, "2", report.ExitConformant, result.Conformant, true},
+		"once, in a process": {1, "1", report.ExitConformant, result.Conformant, true},
+		"always":             {1 << 40, "2", report.ExitUnknown, result.Unknown, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -45,12 +45,12 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			hasFirstAttempt, worst := false, check.Conformant
-			for _, result := range r.Checks {
-				if result.Verdict == check.Unknown {
-					worst = check.Unknown
+			hasFirstAttempt, worst := false, result.Conformant
+			for _, res := range r.Checks {
+				if res.Verdict == result.Unknown {
+					worst = result.Unknown
 				}
-				for _, e := range result.Evidence {
+				for _, e := range res.Evidence {
 					hasFirstAttempt = hasFirstAttempt || e.Name == runner.FirstAttempt && strings.Contains(e.Value, "504")
 				}
 			}

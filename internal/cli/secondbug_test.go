@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
@@ -35,7 +35,7 @@ func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
 		}
 		var failed []spec.ID
 		for _, q := range r.Requirements {
-			if q.Verdict == check.NonConformant {
+			if q.Verdict == result.NonConformant {
 				failed = append(failed, q.ID)
 			}
 		}
@@ -44,7 +44,7 @@ func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
 			t.Errorf("%s: %v failed, want %v", c.faults, failed, c.want)
 		}
 		for _, name := range c.evidence {
-			if !slices.ContainsFunc(r.Checks[0].Evidence, func(e check.Evidence) bool { return e.Name == name }) {
+			if !slices.ContainsFunc(r.Checks[0].Evidence, func(e result.Evidence) bool { return e.Name == name }) {
 				t.Errorf("%s: no evidence is named %q: %v", c.faults, name, r.Checks[0].Evidence)
 			}
 		}

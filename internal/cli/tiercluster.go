@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/observe"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
@@ -260,7 +261,7 @@ func keepFailedNamespaces(ctx context.Context, p *pipeline.Plan, target *pipelin
 	onVerdict, removeRun := p.OnVerdict, target.RemoveRun
 	p.OnVerdict = func(c *report.CheckVerdict) {
 		for _, e := range c.Evidence {
-			if e.Name == check.KeptNamespace {
+			if e.Name == result.KeptNamespace {
 				kept = append(kept, e.Value)
 			}
 		}

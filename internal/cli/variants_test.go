@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -84,7 +84,7 @@ func TestTheBehaviorOfASubsumedFaultIsStillReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := r.ByID()[spec.ProxyExternalIPFromPod].Verdict; got != check.NonConformant {
+	if got := r.ByID()[spec.ProxyExternalIPFromPod].Verdict; got != result.NonConformant {
 		t.Errorf("Pods reach no external IP, but %s is %s", spec.ProxyExternalIPFromPod, got)
 	}
 }

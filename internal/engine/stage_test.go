@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
@@ -31,7 +32,7 @@ type checkJob struct {
 	body    func(context.Context, *Stage)
 	want    int // the exit code
 	run     report.Run
-	results []check.Result
+	results []result.Result
 }
 
 // scenarioWithService returns a scenario with two endpoints on the node of its client, and one on another.
@@ -127,7 +128,7 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 		t.Cleanup(func() { _ = implementation.Close(context.Background()) })
 		j.run = report.Run{Candidate: implementation.Describe(), Seed: 1, Planned: 1}
 		turns = append(turns, runner.Turn{Only: map[string]bool{checkid.Name(spec.ProxyEveryWay, name): true}, Options: runner.Options{
-			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e check.Event) {
+			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e result.Event) {
 				if e.Result != nil {
 					j.results = append(j.results, *e.Result)
 				}

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -44,7 +44,7 @@ func (c *CheckVerdict) accept(deviations []*Expectation) {
 }
 
 // deviationsAccepting returns the known deviations that together accept an outcome, or nil. Of several that accept a case, the last counts.
-func (c *CheckVerdict) deviationsAccepting(o *check.Outcome, deviations []*Expectation) (used []*Expectation) {
+func (c *CheckVerdict) deviationsAccepting(o *result.Outcome, deviations []*Expectation) (used []*Expectation) {
 	if o.State == verdict.Inconclusive {
 		if i := slices.IndexFunc(deviations, func(x *Expectation) bool { return x.blocks(c, o) }); i >= 0 {
 			return deviations[i : i+1]
@@ -71,7 +71,7 @@ func lastAccepting(deviations []*Expectation, c *bug.Case) *Expectation {
 }
 
 // blocks reports whether the entry's bug is said to break the set-up of check c, which left outcome o inconclusive.
-func (x *Expectation) blocks(c *CheckVerdict, o *check.Outcome) bool {
+func (x *Expectation) blocks(c *CheckVerdict, o *result.Outcome) bool {
 	return x.Own && x.Blocks != "" && o.Reason == verdict.Precondition &&
 		(x.Blocks.Has(checkid.Of(c.Check)) || x.Blocks.Has(string(o.Requirement)) && (x.Listed || x.known().AppliesTo(c.Check)))
 }

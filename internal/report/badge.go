@@ -6,8 +6,8 @@ import (
 	"html"
 	"unicode/utf8"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Badge colors have a contrast of at least 4.5 against white text.
@@ -17,7 +17,7 @@ const (
 	badgeBlue = "#0550ae"
 )
 
-var badgeColorByVerdict = map[check.Verdict]string{check.Conformant: "#116329", check.NonConformant: "#a40e26", check.Unknown: "#6639ba"}
+var badgeColorByVerdict = map[result.Verdict]string{result.Conformant: "#116329", result.NonConformant: "#a40e26", result.Unknown: "#6639ba"}
 
 // Shortly returns the verdict in a few words, for a badge or a table cell.
 func (r *Report) Shortly() string { return r.ShortPhrase().String() }
@@ -32,11 +32,11 @@ func (r *Report) ShortPhrase() words.Phrase {
 		return words.Say("short-unverified")
 	case o.Verdict == InPart && n.NotJudged > 0:
 		return words.Count("short-not-judged", n.NotJudged)
-	case o.Verdict == check.Conformant && n.KnownDeviations > 0:
+	case o.Verdict == result.Conformant && n.KnownDeviations > 0:
 		return words.Count("short-known", n.KnownDeviations)
-	case o.Verdict == check.NonConformant:
+	case o.Verdict == result.NonConformant:
 		return words.Count("short-not-met", r.mustCounts().Unexcused())
-	case o.Verdict == check.Unknown && r.mustCounts().Unknown > 0:
+	case o.Verdict == result.Unknown && r.mustCounts().Unknown > 0:
 		return words.Count("short-unknown", r.mustCounts().Unknown)
 	}
 	return words.Named(string(o.Verdict))
@@ -51,7 +51,7 @@ func (r *Report) Badge() []byte {
 	switch {
 	case o.Reference || o.Unverified:
 		color = badgeGray
-	case o.Verdict == check.Conformant && !o.Core:
+	case o.Verdict == result.Conformant && !o.Core:
 		color = badgeBlue
 	}
 	cells := [4]struct{ text, color string }{{"Kubernetes Services", badgeDark}, {r.Shortly(), color}, {o.Subject, badgeDark}, {o.ShortScope, badgeGray}}

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -24,7 +24,7 @@ func mustUpdateBaseline(t *testing.T, r *Report, file string) (text, notes strin
 }
 
 func TestAnEntryForOtherVersionsGetsASibling(t *testing.T) {
-	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}
+	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}
 	file, _ := mustUpdateBaseline(t, Build(run, results), "")
 	file, notes := mustUpdateBaseline(t, Build(run, results), file+`  versions: "<1.30"`)
 	run.Expectations = parseUserExpectations(t, file)
@@ -52,21 +52,21 @@ func TestAnEntryCanNameItsCheckByID(t *testing.T) {
 	}
 }
 
-func reportOf(results ...check.Result) *Report { return Build(Run{}, results) }
+func reportOf(results ...result.Result) *Report { return Build(Run{}, results) }
 
 func TestABaselineAcceptsOnlyWhatFailed(t *testing.T) {
 	a, b, c := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b"), resultWithFailedCases(spec.ProxyServiceRecreated, "c")
 	old := reportOf(a, b, c)
 	file, _ := mustUpdateBaseline(t, old, "")
 	for name, now := range map[string]struct {
-		results []check.Result
+		results []result.Result
 		isNew   bool
 	}{
-		"the same":                      {[]check.Result{a, b, c}, false},
-		"another check":                 {[]check.Result{a, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP), c}, true},
-		"a check of something else":     {[]check.Result{a, b, resultWithFailedCases(spec.ProxyServiceRecreated, "c", remoteAnswerOverUDP)}, true},
-		"other cases of the check":      {[]check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP, remoteAnswerOverTCP), b, c}, true},
-		"another result of those cases": {[]check.Result{resultWithFailedCases(localDropsID, "a", noAnswerOverUDP), b, c}, true},
+		"the same":                      {[]result.Result{a, b, c}, false},
+		"another check":                 {[]result.Result{a, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP), c}, true},
+		"a check of something else":     {[]result.Result{a, b, resultWithFailedCases(spec.ProxyServiceRecreated, "c", remoteAnswerOverUDP)}, true},
+		"other cases of the check":      {[]result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP, remoteAnswerOverTCP), b, c}, true},
+		"another result of those cases": {[]result.Result{resultWithFailedCases(localDropsID, "a", noAnswerOverUDP), b, c}, true},
 	} {
 		job := Build(Run{Expectations: parseUserExpectations(t, file)}, now.results)
 		for _, r := range []*Report{job, reportOf(now.results...)} {
@@ -82,7 +82,7 @@ func TestABaselineAcceptsOnlyWhatFailed(t *testing.T) {
 }
 
 func TestABaselineHasAnEntryForEachFailureThatTheReportShows(t *testing.T) {
-	results := []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "c", noAnswerOverUDP)}
+	results := []result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "c", noAnswerOverUDP)}
 	file, _ := mustUpdateBaseline(t, reportOf(results...), "")
 	more := reportOf(append(results, resultWithFailedCases(spec.ProxyExternalIPReachable, "b", remoteAnswerOverUDP))...)
 	if text, _ := mustUpdateBaseline(t, more, file); strings.Count(text, "reason:") != len(more.failureViews()) || strings.Count(text, "{check:") != 3 {
@@ -121,7 +121,7 @@ func TestWhatDiffersBetweenReportsIsIntermittent(t *testing.T) {
 		if err != nil || strings.Count(string(text), "intermittent: true") != c.want {
 			t.Errorf("%s: error %v\n%s", name, err, text)
 		}
-		job := Build(Run{Expectations: parseUserExpectations(t, string(text))}, []check.Result{always, resultWithFailedCases(localDropsID, "b")})
+		job := Build(Run{Expectations: parseUserExpectations(t, string(text))}, []result.Result{always, resultWithFailedCases(localDropsID, "b")})
 		if len(job.ExpectationNotes) != 1-c.want {
 			t.Errorf("%s: a job in which it passes notes %q", name, job.ExpectationNotes)
 		}
@@ -134,13 +134,13 @@ func TestPruneRemovesWhatRanAgainAndPassed(t *testing.T) {
 	file, _ := mustUpdateBaseline(t, reportOf(a, b, other), "")
 	passedA, passedB := resultWithFailedCases(localDropsID, "a"), resultWithFailedCases(localDropsID, "b")
 	for name, c := range map[string]struct {
-		results        []check.Result
+		results        []result.Result
 		entries, lines int
 	}{
-		"fixed":         {[]check.Result{passedA, passedB, other}, 1, 1},
-		"fixed in part": {[]check.Result{passedA, b, other}, 2, 2},
-		"run in part":   {[]check.Result{passedA}, 2, 2},
-		"not run":       {[]check.Result{other}, 2, 3},
+		"fixed":         {[]result.Result{passedA, passedB, other}, 1, 1},
+		"fixed in part": {[]result.Result{passedA, b, other}, 2, 2},
+		"run in part":   {[]result.Result{passedA}, 2, 2},
+		"not run":       {[]result.Result{other}, 2, 3},
 	} {
 		text, _, err := Baseline(BaselineOptions{Name: "f", Text: []byte(file), Prune: true}, reportOf(c.results...))
 		if err != nil || strings.Count(string(text), "reason:") != c.entries || strings.Count(string(text), "{check:") != c.lines {
@@ -151,28 +151,28 @@ func TestPruneRemovesWhatRanAgainAndPassed(t *testing.T) {
 		}
 	}
 	line := strings.Count(file[:strings.Index(file, "- requirement: "+string(localDropsID))], "\n") + 1
-	job := Build(Run{Selection: &Selection{Expectations: "f"}, Expectations: parseUserExpectations(t, file)}, []check.Result{passedA, passedB, other})
+	job := Build(Run{Selection: &Selection{Expectations: "f"}, Expectations: parseUserExpectations(t, file)}, []result.Result{passedA, passedB, other})
 	if want := fmt.Sprintf("f:%d: %s did not occur", line, localDropsID); job.ExitCode() != 0 || !strings.Contains(fmt.Sprint(job.ExpectationNotes), want) {
 		t.Errorf("the job exits %d, and its notes lack %q: %q", job.ExitCode(), want, job.ExpectationNotes)
 	}
 }
 
 func TestABugBlocksOnlyItsChecksAndOnlyWhileItShows(t *testing.T) {
-	unknown := func(title string, reason verdict.Reason) check.Result {
-		return resultWithFailedCases(spec.ProxyEveryWay, title).WithOutcomes([]check.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
+	unknown := func(title string, reason verdict.Reason) result.Result {
+		return resultWithFailedCases(spec.ProxyEveryWay, title).WithOutcomes([]result.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
 	}
 	failed, blocked := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), unknown("b", verdict.Precondition)
 	file, _ := mustUpdateBaseline(t, reportOf(failed, blocked), "")
 	for name, c := range map[string]struct {
-		results []check.Result
+		results []result.Result
 		want    int
 	}{
-		"the same":                {[]check.Result{failed, blocked}, 0},
-		"the bug is not selected": {[]check.Result{blocked}, 0},
-		"the bug is fixed":        {[]check.Result{resultWithFailedCases(localDropsID, "a"), blocked}, 2},
-		"another check":           {[]check.Result{failed, unknown("c", verdict.Precondition)}, 2},
-		"a broken environment":    {[]check.Result{failed, unknown("b", "")}, 2},
-		"a bug in that check":     {[]check.Result{failed, resultWithFailedCases(spec.ProxyEveryWay, "b", noAnswerOverUDP)}, 1},
+		"the same":                {[]result.Result{failed, blocked}, 0},
+		"the bug is not selected": {[]result.Result{blocked}, 0},
+		"the bug is fixed":        {[]result.Result{resultWithFailedCases(localDropsID, "a"), blocked}, 2},
+		"another check":           {[]result.Result{failed, unknown("c", verdict.Precondition)}, 2},
+		"a broken environment":    {[]result.Result{failed, unknown("b", "")}, 2},
+		"a bug in that check":     {[]result.Result{failed, resultWithFailedCases(spec.ProxyEveryWay, "b", noAnswerOverUDP)}, 1},
 	} {
 		if got := exitCodeWith(t, file, c.results...); got != c.want {
 			t.Errorf("%s exits %d, want %d, under\n%s", name, got, c.want, file)
@@ -203,7 +203,7 @@ deviations:
 `
 
 func TestAnOldEntryAcceptsNothingUntilItIsConverted(t *testing.T) {
-	results := []check.Result{
+	results := []result.Result{
 		resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", remoteAnswerOverTCP),
 		resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP),
 	}

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -47,7 +47,7 @@ var settingsByBehavior = map[string][]serviceSetting{
 // if the failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
 	v := r.computeVerdicts(r.catalogue(), verdict.Policy{})
-	failures := map[spec.ID][]check.Outcome{}
+	failures := map[spec.ID][]result.Outcome{}
 	for i := range r.Checks {
 		for k, o := range r.Checks[i].found().Recorded() {
 			if v.Outcomes[i][k].Verdict == verdict.Failed {
@@ -73,8 +73,8 @@ func (r *Report) behaviorGroups() []verdict.Group {
 }
 
 // hasRejectedCreate reports whether one of the failures is a create request that the API server rejected after the check's setup had succeeded.
-func hasRejectedCreate(failures []check.Outcome) bool {
-	return slices.ContainsFunc(failures, func(o check.Outcome) bool {
+func hasRejectedCreate(failures []result.Outcome) bool {
+	return slices.ContainsFunc(failures, func(o result.Outcome) bool {
 		return !o.SetUp && slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
 			return f.Request == "create" && (f.Observed == bug.Status(http.StatusUnprocessableEntity) || f.Observed == bug.Status(http.StatusInternalServerError))
 		})
@@ -83,7 +83,7 @@ func hasRejectedCreate(failures []check.Outcome) bool {
 
 // failuresNeedSetting reports whether the traffic failures occur only with one of the given Service settings. That is the case if a minimized failing scenario
 // still has such a setting, or if every failed case has one.
-func failuresNeedSetting(failures []check.Outcome, settings []serviceSetting) bool {
+func failuresNeedSetting(failures []result.Outcome, settings []serviceSetting) bool {
 	lacks := func(f bug.Facts) bool {
 		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })
 	}
@@ -102,7 +102,7 @@ func failuresNeedSetting(failures []check.Outcome, settings []serviceSetting) bo
 func (r *Report) Behaviors() (all []BehaviorResult) {
 	stored := r.ByID()
 	for i, g := range r.behaviorGroups() {
-		v := check.Verdict(g.Verdict)
+		v := result.Verdict(g.Verdict)
 		b := BehaviorResult{Name: g.Name, Class: cssClassByVerdict[v], Result: qualifiedResult(v)}
 		incomplete, causes := map[spec.ID]bool{}, map[spec.ID]bool{}
 		for _, id := range sixbehaviors.All()[i].DefinedBy {
@@ -135,10 +135,10 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 		case v == InPart:
 			b.Details = append(b.Details, words.Say("grounds-incomplete"))
 		}
-		if n := countsOf(g.Members).KnownDeviations; n > 0 && (v == InPart || v == check.Conformant) {
+		if n := countsOf(g.Members).KnownDeviations; n > 0 && (v == InPart || v == result.Conformant) {
 			b.Details = append(b.Details, words.Count("n-known", n))
 		}
-		if names := r.unclaimedProfilesAndFeatures(&g); len(names) > 0 && (v == InPart || v == check.Conformant) {
+		if names := r.unclaimedProfilesAndFeatures(&g); len(names) > 0 && (v == InPart || v == result.Conformant) {
 			b.Details = append(b.Details, words.Say("left-out-of-behavior", strings.Join(names, ", ")))
 		}
 		all = append(all, b)

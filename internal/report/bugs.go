@@ -3,8 +3,8 @@ package report
 import (
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -13,7 +13,7 @@ import (
 
 // failure is one check's outcome for one requirement (usually failed or inconclusive). cases describes each failed test case as structured data.
 type failure struct {
-	*check.Outcome
+	*result.Outcome
 	check      *CheckVerdict
 	checkIndex int // position of check in Report.Checks
 	cases      []bug.Facts

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -21,17 +21,17 @@ func parseUserExpectations(t *testing.T, text string) Expectations {
 }
 
 // resultWithFailedCases returns the result of a check that fails a requirement with the given cases, or passes if there are none.
-func resultWithFailedCases(id spec.ID, title string, cases ...bug.Facts) check.Result {
-	o := check.Outcome{Requirement: id, State: verdict.Held}
+func resultWithFailedCases(id spec.ID, title string, cases ...bug.Facts) result.Result {
+	o := result.Outcome{Requirement: id, State: verdict.Held}
 	for _, f := range cases {
 		o.State, o.Evidence = verdict.Violated, title
 		o.Observations = append(o.Observations, verdict.Case{Step: "reworded", Facts: f})
 	}
-	return check.Result{Suite: "proxy", Check: string(id) + ": " + title, Failure: &check.Failure{Message: title}}.WithOutcomes([]check.Outcome{o})
+	return result.Result{Suite: "proxy", Check: string(id) + ": " + title, Failure: &result.Failure{Message: title}}.WithOutcomes([]result.Outcome{o})
 }
 
 // exitCodeWith returns the exit code of a run with an expectations file, and checks that the stored report can be read back.
-func exitCodeWith(t *testing.T, file string, results ...check.Result) int {
+func exitCodeWith(t *testing.T, file string, results ...result.Result) int {
 	t.Helper()
 	r, err := Decode(asJSON(Build(Run{Expectations: parseUserExpectations(t, file)}, results)))
 	if err != nil {
@@ -58,7 +58,7 @@ const remoteAnswerYAML = `deviations:
 
 func TestAWrittenEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
 	for name, c := range map[string]struct {
-		later check.Result
+		later result.Result
 		want  int
 	}{
 		"a new check":                    {resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP), 0},
@@ -92,7 +92,7 @@ func TestAMistakenEntryIsExplained(t *testing.T) {
 }
 
 func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
-	of := func(results ...check.Result) *Report { return Build(Run{}, results) }
+	of := func(results ...result.Result) *Report { return Build(Run{}, results) }
 	a, b := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyExternalIPReachable, "b", remoteAnswerOverUDP)
 	none := of(resultWithFailedCases(localDropsID, "a"), resultWithFailedCases(spec.ProxyExternalIPReachable, "b"), resultWithFailedCases(localDropsID, "c"))
 	one, two := of(a, b, resultWithFailedCases(localDropsID, "c")), of(a, b, resultWithFailedCases(localDropsID, "c", noAnswerOverUDP))
@@ -115,7 +115,7 @@ func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
 }
 
 func TestEachBugOfARequirementRerunsItsOwnCheck(t *testing.T) {
-	views := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", noAnswerOverUDP)}).failureViews()
+	views := Build(Run{}, []result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", noAnswerOverUDP)}).failureViews()
 	if len(views) != 2 || views[0].Rerun == views[1].Rerun {
 		t.Errorf("%+v", views)
 	}
@@ -125,7 +125,7 @@ func TestABugWithoutTheTriggerOfItsFoundationHasItsOwnEntry(t *testing.T) {
 	closed := bug.Facts{When: "externalTrafficPolicy=Local\nunreadyEndpoints=some", From: "external", To: "healthCheckNodePort", Observed: bug.NoAnswer}
 	miscounted := bug.Facts{When: "externalTrafficPolicy=Local", From: "external", To: "healthCheckNodePort", Observed: bug.Status(200)}
 	for second, want := range map[bug.Facts]int{closed: 1, miscounted: 2} {
-		r := Build(Run{}, []check.Result{
+		r := Build(Run{}, []result.Result{
 			resultWithFailedCases(spec.ProxyHealthCheckLocalEndpoints, "a"), resultWithFailedCases(spec.ProxyHealthCheckLocalEndpoints, "b", closed), resultWithFailedCases(spec.ProxyHealthCheckResponse, "c", second),
 		})
 		if got := len(r.failureViews()); got != want {
@@ -150,7 +150,7 @@ func TestAnEntryWithoutConditionsAcceptsOnlyOneBug(t *testing.T) {
 	if alone, both := exitCodeWith(t, file, one), exitCodeWith(t, file, one, other); alone != 0 || both != 1 {
 		t.Errorf("one bug exits %d, and two exit %d", alone, both)
 	}
-	if text, _ := mustUpdateBaseline(t, Build(Run{}, []check.Result{one, other}), file); exitCodeWith(t, text, one, other) != 0 {
+	if text, _ := mustUpdateBaseline(t, Build(Run{}, []result.Result{one, other}), file); exitCodeWith(t, text, one, other) != 0 {
 		t.Errorf("the update does not accept both:\n%s", text)
 	}
 }
@@ -165,7 +165,7 @@ func TestAFileAddsToTheBuiltInListsUnlessItTurnsThemOff(t *testing.T) {
 }
 
 func TestAnEntryFollowsAFailureThatItsCheckBlamesOnAnotherRequirement(t *testing.T) {
-	blamed := resultWithFailedCases(spec.ProxyHairpin, "a").WithOutcomes([]check.Outcome{
+	blamed := resultWithFailedCases(spec.ProxyHairpin, "a").WithOutcomes([]result.Outcome{
 		{Requirement: spec.ProxyNodePortReachable, State: verdict.Violated, Evidence: "why", Incidental: true, Observations: []verdict.Case{{Facts: noAnswerOverUDP}}},
 		{Requirement: spec.ProxyHairpin, State: verdict.NotReached},
 	})

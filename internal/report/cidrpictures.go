@@ -8,16 +8,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/model/bands"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // cidrPicture shows the lower (static) and upper (dynamic) allocation bands of a Service CIDR side by side, with the cluster IPs allocated during one check.
 // Each band has its own scale, or the lower band of a /16 would be too narrow to see.
 type cidrPicture struct {
-	check.Bands
+	bands.Bands
 	CIDR netip.Prefix
 	// Requirement is the requirement that the check is shown under. Class and Result give the check's result for it.
 	Requirement spec.ID
@@ -77,7 +78,7 @@ func cidrPicturesOf(c *CheckVerdict) (all []cidrPicture) {
 		if bits := cidr.Addr().BitLen() - cidr.Bits(); err != nil || bits > 30 || bits < 2 {
 			continue
 		}
-		p := cidrPicture{Bands: check.BandsOf(cidr), CIDR: cidr, Requirement: c.primaryRequirement(), Check: checkid.Title(c.Check), Note: e.Value}
+		p := cidrPicture{Bands: bands.Of(cidr), CIDR: cidr, Requirement: c.primaryRequirement(), Check: checkid.Title(c.Check), Note: e.Value}
 		class, stored := c.classAndResult(p.Requirement)
 		p.Class, p.Result = class, words.Result(stored)
 		offsets, early := e.Addresses.Offsets, 0
@@ -89,7 +90,7 @@ func cidrPicturesOf(c *CheckVerdict) (all []cidrPicture) {
 		p.Lower, p.Upper = newBandPanel(1, p.Offset, offsets, early), newBandPanel(1+p.Offset, int(p.Usable.Int64())-p.Offset, offsets, 0)
 		if p.Lower.Wrong != "" {
 			p.Notes = append(p.Notes, words.Say("bands-early"))
-		} else if p.Lower.Marks != "" && slices.Contains(c.Requirements, spec.AllocUpperBandFirst) && c.VerdictOn(spec.AllocUpperBandFirst) == check.Conformant {
+		} else if p.Lower.Marks != "" && slices.Contains(c.Requirements, spec.AllocUpperBandFirst) && c.VerdictOn(spec.AllocUpperBandFirst) == result.Conformant {
 			p.Notes = append(p.Notes, words.Say("bands-in-order"))
 		}
 		if n := e.Addresses.Concurrent; n > 0 {

@@ -3,20 +3,20 @@ package report
 import (
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestTimeToConsistencyIsByNearestRankAndOfTrafficOnly(t *testing.T) {
-	traffic := check.Result{Suite: "proxy"}
+	traffic := result.Result{Suite: "proxy"}
 	for i := range 200 {
-		traffic.Convergence = append(traffic.Convergence, check.Convergence{Seconds: float64(200 - i)})
+		traffic.Convergence = append(traffic.Convergence, result.Convergence{Seconds: float64(200 - i)})
 	}
-	other := check.Result{Suite: "allocation", Convergence: []check.Convergence{{Seconds: 1000}}}
-	got := Build(Run{}, []check.Result{other, traffic}).TimeToConsistency
+	other := result.Result{Suite: "allocation", Convergence: []result.Convergence{{Seconds: 1000}}}
+	got := Build(Run{}, []result.Result{other, traffic}).TimeToConsistency
 	if got == nil || *got != (TimeToConsistency{Changes: 200, P50: 100, P99: 198, Max: 200}) {
 		t.Errorf("got %+v", got)
 	}
-	if got := Build(Run{}, []check.Result{other}).TimeToConsistency; got != nil {
+	if got := Build(Run{}, []result.Result{other}).TimeToConsistency; got != nil {
 		t.Errorf("without traffic: %+v", got)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Covered is a report with the name of its column in a coverage table, such as "kind".
@@ -69,7 +69,7 @@ func CoverageMarkdown(reports []Covered) string {
 		decided := map[spec.ID]bool{}
 		for _, r := range reports {
 			for _, v := range r.Requirements {
-				if r.Name == name && (v.Verdict == check.Conformant || v.Verdict == check.NonConformant) {
+				if r.Name == name && (v.Verdict == result.Conformant || v.Verdict == result.NonConformant) {
 					decided[v.ID] = true
 				}
 			}
@@ -116,9 +116,9 @@ type coverageCell struct{ status, reason string }
 func (c *coverageCell) add(v *CheckVerdict) {
 	state, why := stateTested, ""
 	switch v.Verdict {
-	case check.NotJudged:
+	case result.NotJudged:
 		state, why = stateNotTested, oneLine(v.Reason)+v.judgedBy()
-	case check.NotApplicable:
+	case result.NotApplicable:
 		state, why = stateNotApplicable, oneLine(v.Reason)
 	}
 	if order := []string{"", stateNotApplicable, stateNotTested, stateTested}; slices.Index(order, state) > slices.Index(order, c.status) {

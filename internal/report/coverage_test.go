@@ -4,18 +4,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestCoverageTellsWhatEachReportJudgedAndWhyNot(t *testing.T) {
-	row := func(name string, v check.Verdict, why, by string) CheckVerdict {
-		return CheckVerdict{Result: check.Result{Check: name, Verdict: v, Reason: why, JudgedBy: by}}
+	row := func(name string, v result.Verdict, why, by string) CheckVerdict {
+		return CheckVerdict{Result: result.Result{Check: name, Verdict: v, Reason: why, JudgedBy: by}}
 	}
 	lab := &Report{Checks: []CheckVerdict{
-		row("a: fills", check.Conformant, "", ""), row("b: asks", check.NonConformant, "", ""), row("c: waits", check.NotApplicable, "no feature", ""),
+		row("a: fills", result.Conformant, "", ""), row("b: asks", result.NonConformant, "", ""), row("c: waits", result.NotApplicable, "no feature", ""),
 	}}
 	kind := &Report{Checks: []CheckVerdict{
-		row("a: fills", check.NotJudged, "too large", "--slow"), row("a: fills", check.Conformant, "", ""), row("b: asks", check.NotJudged, "no data plane", "--agent-image"),
+		row("a: fills", result.NotJudged, "too large", "--slow"), row("a: fills", result.Conformant, "", ""), row("b: asks", result.NotJudged, "no data plane", "--agent-image"),
 	}}
 	text := CoverageMarkdown([]Covered{{"lab", lab}, {"kind", kind}})
 	for _, want := range []string{

@@ -10,8 +10,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func requirementCases(t *testing.T, r *Report) (all []junitCase) {
@@ -29,7 +29,7 @@ func requirementCases(t *testing.T, r *Report) (all []junitCase) {
 
 func TestTheRequirementsViewAlwaysHasTheSameCasesAndNamesWhatIsBroken(t *testing.T) {
 	id := spec.ProxyInternalLocalNodeEndpoints
-	cases := requirementCases(t, Build(Run{}, []check.Result{ignoredLocalPolicyResult("a", "b"), result(requirement(t, spec.Should), "a", check.NonConformant)}))
+	cases := requirementCases(t, Build(Run{}, []result.Result{ignoredLocalPolicyResult("a", "b"), resultOf(requirement(t, spec.Should), "a", result.NonConformant)}))
 	if !slices.EqualFunc(cases, requirementCases(t, Build(Run{Interrupted: true}, nil)), func(a, b junitCase) bool { return a.Name == b.Name && a.Classname == b.Classname }) {
 		t.Error("an interrupted run has other cases")
 	}
@@ -55,9 +55,9 @@ func TestTheRequirementsViewAgreesWithTheExitCode(t *testing.T) {
 }
 
 func TestYAMLTellsUntestedUnclaimedAndFailedFeaturesApart(t *testing.T) {
-	r := Build(Run{Selection: &Selection{Unasked: []spec.ID{spec.ProxySCTPForwarded}}}, []check.Result{
-		result(spec.ProxyNodePortReachable, "a", check.Conformant), result(spec.ProxyExternalIPReachable, "a", check.NonConformant),
-		result(spec.ProxyAffinityClientIP, "a", check.Unknown), result(spec.ProxyDualStackPolicies, "a", check.NotApplicable),
+	r := Build(Run{Selection: &Selection{Unasked: []spec.ID{spec.ProxySCTPForwarded}}}, []result.Result{
+		resultOf(spec.ProxyNodePortReachable, "a", result.Conformant), resultOf(spec.ProxyExternalIPReachable, "a", result.NonConformant),
+		resultOf(spec.ProxyAffinityClientIP, "a", result.Unknown), resultOf(spec.ProxyDualStackPolicies, "a", result.NotApplicable),
 	})
 	var got yamlReport
 	data, err := r.YAML()
@@ -78,7 +78,7 @@ func TestYAMLTellsUntestedUnclaimedAndFailedFeaturesApart(t *testing.T) {
 func TestThePageNamesTheKnownDeviationsOfABehavior(t *testing.T) {
 	id := spec.AllocUpdateFreesOwn
 	known := Expectations{Deviations: []Expectation{{Requirement: id, Reason: "it does"}}}
-	page, err := Build(Run{Expectations: known}, []check.Result{result(id, "a", check.NonConformant)}).HTML()
+	page, err := Build(Run{Expectations: known}, []result.Result{resultOf(id, "a", result.NonConformant)}).HTML()
 	if err != nil || !bytes.Contains(page, []byte(`Known deviations in this run:</span> <a href="#`+id)) {
 		t.Errorf("%s is not named; error %v", id, err)
 	}
@@ -90,7 +90,7 @@ func TestRequirementIDsSuitTestGridTestRailAndGitLab(t *testing.T) {
 		t.Errorf("TestGrid does not read %s", face.File)
 	}
 	var file junitSuites
-	data, err := face.Render(Build(Run{}, []check.Result{result(id, "a", check.Unknown)}))
+	data, err := face.Render(Build(Run{}, []result.Result{resultOf(id, "a", result.Unknown)}))
 	if err != nil || xml.Unmarshal(data, &file) != nil {
 		t.Fatalf("%v\n%s", err, data)
 	}

@@ -3,8 +3,8 @@ package report
 import (
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -20,7 +20,7 @@ func (r *Report) computeVerdicts(catalogue *spec.Catalogue, policy verdict.Polic
 }
 
 func (r *Report) hasReason(c *CheckVerdict, reason verdict.Reason) bool {
-	return slices.ContainsFunc(c.found().Recorded(), func(o check.Outcome) bool { return o.Reason == reason })
+	return slices.ContainsFunc(c.found().Recorded(), func(o result.Outcome) bool { return o.Reason == reason })
 }
 
 func (c *CheckVerdict) toRecord() verdict.Record {
@@ -54,7 +54,7 @@ func (c *CheckVerdict) storeDecisions(decisions []verdict.Decision) {
 	blocked, open := map[spec.ID][]spec.ID{}, false
 	for k, o := range c.Recorded() {
 		if effect := decisions[k].Effect; effect != "" {
-			c.Effect = check.Worse(c.Effect, check.Verdict(effect))
+			c.Effect = result.Worse(c.Effect, result.Verdict(effect))
 		}
 		switch d := decisions[k]; d.Verdict {
 		case verdict.Blocked:
@@ -66,7 +66,7 @@ func (c *CheckVerdict) storeDecisions(decisions []verdict.Decision) {
 	if len(blocked) > 0 {
 		c.BlockedBy = blocked
 		if !open {
-			c.Verdict = check.Blocked
+			c.Verdict = result.Blocked
 		}
 	}
 }
@@ -90,7 +90,7 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 	for i := range r.Checks {
 		r.Checks[i].storeDecisions(v.Outcomes[i])
 	}
-	r.Verdict, r.Summary.Requirements = check.Verdict(v.Run), countsOf(v.Requirements)
+	r.Verdict, r.Summary.Requirements = result.Verdict(v.Run), countsOf(v.Requirements)
 	for i := range r.Checks {
 		r.Summary.Checks.add(r.Checks[i].Verdict, r.Checks[i].KnownDeviation != nil)
 	}
@@ -100,7 +100,7 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 		}
 	}
 	for _, g := range v.Profiles {
-		p := ProfileVerdict{Profile: spec.Profile(g.Name), Verdict: check.Verdict(g.Verdict), Requirements: countsOf(g.Members)}
+		p := ProfileVerdict{Profile: spec.Profile(g.Name), Verdict: result.Verdict(g.Verdict), Requirements: countsOf(g.Members)}
 		for _, q := range g.Members {
 			if q.Level != spec.Must || q.Verdict != verdict.NotTested {
 				continue
@@ -118,11 +118,11 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 
 func requirementVerdict(q *verdict.Requirement) RequirementVerdict {
 	v := RequirementVerdict{
-		ID: q.ID, Level: q.Level, Basis: q.Basis, Profile: q.Profile, Verdict: check.Verdict(q.Verdict), Checks: q.Checks, NotJudged: q.LeftOut,
+		ID: q.ID, Level: q.Level, Basis: q.Basis, Profile: q.Profile, Verdict: result.Verdict(q.Verdict), Checks: q.Checks, NotJudged: q.LeftOut,
 		OutOfScope: q.Verdict == verdict.NotTested && !q.Incomplete, InPart: q.Incomplete && (q.Verdict == verdict.Passed || q.Verdict == verdict.Excused),
 	}
 	if q.Verdict == verdict.Excused {
-		v.Verdict, v.KnownDeviation = check.NonConformant, true
+		v.Verdict, v.KnownDeviation = result.NonConformant, true
 	}
 	return v
 }
@@ -145,15 +145,15 @@ type Live struct {
 func NewLive(run Run) *Live { return &Live{deviations: run.deviationsInForce()} }
 
 // Judge returns the verdict of a check, given the failures seen so far.
-func (l *Live) Judge(result check.Result) *CheckVerdict {
-	c := &CheckVerdict{Result: result}
-	if result.Verdict != check.NonConformant && result.Verdict != check.Unknown {
+func (l *Live) Judge(res result.Result) *CheckVerdict {
+	c := &CheckVerdict{Result: res}
+	if res.Verdict != result.NonConformant && res.Verdict != result.Unknown {
 		return c
 	}
 	c.accept(l.deviations)
 	records := append(slices.Clip(l.failedRecords), c.toRecord())
 	c.storeDecisions(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1])
-	if c.Verdict == check.NonConformant {
+	if c.Verdict == result.NonConformant {
 		l.failedRecords = records
 	}
 	return c

@@ -6,17 +6,17 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestADefectIsToldToItsMaintainers(t *testing.T) {
 	r := &Report{Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", Tier: "lab", DataPlane: candidate.Implementation{Name: "kube-proxy", Version: "v1.37.1"}, ProxyMode: "nftables",
 		Components: map[string]string{"etcd": "3.7.0"}}, Seed: 7, Checks: []CheckVerdict{
-		{Result: check.Result{Check: "proxy-hairpin: reaches itself", Requirements: []spec.ID{spec.ProxyHairpin}, Verdict: check.NonConformant, Failure: &check.Failure{
+		{Result: result.Result{Check: "proxy-hairpin: reaches itself", Requirements: []spec.ID{spec.ProxyHairpin}, Verdict: result.NonConformant, Failure: &result.Failure{
 			Message: "not met\n  ```\x1b[31m", Reproduce: []string{"kubectl create -n conformance-abc123-lent-1 -f x", "kubectl get -n conformance-abc123-6-2-again services"},
 		}}, KnownDeviation: &Expectation{Reason: "It is dropped.", Source: "proxier.go 12", Link: "https://example.org/1"}},
-		{Result: check.Result{Check: "is served", Requirements: []spec.ID{spec.ProxyClusterIPReachable}, Verdict: check.Conformant}},
+		{Result: result.Result{Check: "is served", Requirements: []spec.ID{spec.ProxyClusterIPReachable}, Verdict: result.Conformant}},
 	}}
 	text, err := r.Defect(spec.ProxyHairpin)
 	if err != nil {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Kind classifies the change of a verdict between two reports.
@@ -66,15 +66,15 @@ func Changes(old, now *Report) (all []Change) {
 			continue
 		}
 		c := Change{Requirement: id, Level: n.Level, Kind: Relisted, Old: o.Words(), New: n.Words(), Why: now.Why(id, n.Verdict)}
-		failed, fails := before[id].Verdict == check.NonConformant, after[id].Verdict == check.NonConformant
+		failed, fails := before[id].Verdict == result.NonConformant, after[id].Verdict == result.NonConformant
 		switch {
-		case o.isUntestedOrInapplicable(), o.Verdict == check.Unknown && (n.Verdict == check.Conformant || n.KnownDeviation):
+		case o.isUntestedOrInapplicable(), o.Verdict == result.Unknown && (n.Verdict == result.Conformant || n.KnownDeviation):
 			c.Kind = New
 		case n.isUntestedOrInapplicable():
 			c.Kind = Gone
-		case o.Verdict == check.Conformant && now.failsIntermittently(n), n.Verdict == check.Conformant && old.failsIntermittently(o):
+		case o.Verdict == result.Conformant && now.failsIntermittently(n), n.Verdict == result.Conformant && old.failsIntermittently(o):
 			c.Kind = Intermittent
-		case n.Verdict == check.Conformant:
+		case n.Verdict == result.Conformant:
 			c.Kind = Fix
 		case failed && !fails && !o.KnownDeviation:
 			c.Kind = Gone
@@ -90,10 +90,10 @@ func Changes(old, now *Report) (all []Change) {
 	}
 	all = attributeChangesToBugs(all, old, now)
 	for i, c := range all {
-		if c.Old == string(check.Blocked) {
+		if c.Old == string(result.Blocked) {
 			all[i].oldResult = before[c.Requirement].Words()
 		}
-		if c.New == string(check.Blocked) {
+		if c.New == string(result.Blocked) {
 			all[i].newResult = after[c.Requirement].Words()
 		}
 	}
@@ -108,7 +108,7 @@ func Changes(old, now *Report) (all []Change) {
 // expectations file do not count, because a generated baseline may mark them as intermittent without evidence that they are.
 func (r *Report) failsIntermittently(v RequirementVerdict) (found bool) {
 	for _, c := range r.checksOf(v.ID) {
-		if c.VerdictOn(v.ID) != check.NonConformant {
+		if c.VerdictOn(v.ID) != result.NonConformant {
 			continue
 		}
 		if x := c.For(v.ID).KnownDeviation; x == nil || !x.Intermittent || x.Own {
@@ -141,7 +141,7 @@ func (v RequirementVerdict) Class() string {
 }
 
 func (v RequirementVerdict) isUntestedOrInapplicable() bool {
-	return v.Verdict == check.NotApplicable || v.Verdict == check.NotJudged
+	return v.Verdict == result.NotApplicable || v.Verdict == result.NotJudged
 }
 
 // rank orders verdicts, the best first.
@@ -149,13 +149,13 @@ func (v RequirementVerdict) rank() int {
 	if v.KnownDeviation {
 		return 1
 	}
-	return map[check.Verdict]int{check.Unknown: 2, check.Blocked: 3, check.NonConformant: 4}[v.Verdict]
+	return map[result.Verdict]int{result.Unknown: 2, result.Blocked: 3, result.NonConformant: 4}[v.Verdict]
 }
 
 // Regressed reports whether a requirement got worse, or a MUST requirement that had no pass or failure before now fails.
 func Regressed(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
-		return c.Kind == Regression || c.Kind == New && c.Level == spec.Must && c.New == string(check.NonConformant)
+		return c.Kind == Regression || c.Kind == New && c.Level == spec.Must && c.New == string(result.NonConformant)
 	})
 }
 

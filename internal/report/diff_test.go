@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
-func reportWithVerdicts(level spec.Level, of map[spec.ID]check.Verdict, known ...spec.ID) *Report {
+func reportWithVerdicts(level spec.Level, of map[spec.ID]result.Verdict, known ...spec.ID) *Report {
 	r := &Report{}
 	for id, v := range of {
 		r.Requirements = append(r.Requirements, RequirementVerdict{ID: id, Level: level, Verdict: v, KnownDeviation: slices.Contains(known, id)})
@@ -19,22 +19,22 @@ func reportWithVerdicts(level spec.Level, of map[spec.ID]check.Verdict, known ..
 }
 
 func TestChangesBetweenReportsAreTold(t *testing.T) {
-	good, bad, unknown, blocked, na := check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotApplicable
+	good, bad, unknown, blocked, na := result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotApplicable
 	for _, c := range []struct {
-		old, now check.Verdict // "" where the report does not have the requirement
-		kind     Kind          // "" for no change
-		worse    bool          // whether Regressed is true if the requirement is a MUST
+		old, now result.Verdict // "" where the report does not have the requirement
+		kind     Kind           // "" for no change
+		worse    bool           // whether Regressed is true if the requirement is a MUST
 	}{
 		{good, good, "", false}, {bad, bad, "", false}, {"", good, New, false}, {"", bad, New, true}, {good, "", Gone, false},
 		{good, bad, Regression, true}, {good, unknown, Regression, true}, {good, blocked, Regression, true}, {unknown, bad, Regression, true},
 		{bad, good, Fix, false}, {bad, unknown, Gone, false}, {blocked, good, Fix, false},
 		{na, good, New, false}, {na, bad, New, true}, {na, unknown, New, false}, {good, na, Gone, false}, {bad, na, Gone, false},
 	} {
-		of := func(v check.Verdict) map[spec.ID]check.Verdict {
+		of := func(v result.Verdict) map[spec.ID]result.Verdict {
 			if v == "" {
 				return nil
 			}
-			return map[spec.ID]check.Verdict{"a": v}
+			return map[spec.ID]result.Verdict{"a": v}
 		}
 		changes := Changes(reportWithVerdicts(spec.Must, of(c.old)), reportWithVerdicts(spec.Must, of(c.now)))
 		kind := Kind("")
@@ -48,7 +48,7 @@ func TestChangesBetweenReportsAreTold(t *testing.T) {
 			t.Errorf("%q to %q of a SHOULD: regressed %v", c.old, c.now, Regressed(should))
 		}
 	}
-	bads := map[spec.ID]check.Verdict{"a": bad}
+	bads := map[spec.ID]result.Verdict{"a": bad}
 	if changes := Changes(reportWithVerdicts(spec.Must, bads), reportWithVerdicts(spec.Must, bads, "a")); len(changes) != 1 || changes[0].Kind != Relisted || changes[0].New != "known deviation" {
 		t.Errorf("what a list excuses now: %v", changes)
 	}
@@ -58,8 +58,8 @@ func TestChangesBetweenReportsAreTold(t *testing.T) {
 }
 
 func TestChangesAreInOrderAndCounted(t *testing.T) {
-	old := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant, "b": check.NonConformant, "c": check.Conformant, "d": check.Conformant})
-	now := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.NonConformant, "b": check.Conformant, "d": check.Unknown, "e": check.Conformant})
+	old := reportWithVerdicts(spec.Must, map[spec.ID]result.Verdict{"a": result.Conformant, "b": result.NonConformant, "c": result.Conformant, "d": result.Conformant})
+	now := reportWithVerdicts(spec.Must, map[spec.ID]result.Verdict{"a": result.NonConformant, "b": result.Conformant, "d": result.Unknown, "e": result.Conformant})
 	changes := Changes(old, now)
 	var said []string
 	for _, c := range changes {
@@ -74,8 +74,8 @@ func TestChangesAreInOrderAndCounted(t *testing.T) {
 }
 
 func TestOnlyAPublishedIntermittentDeviationIsNoRegression(t *testing.T) {
-	passed := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant})
-	passed.Checks = []CheckVerdict{{Result: check.Result{Requirements: []spec.ID{"a"}, Verdict: check.Conformant}}}
+	passed := reportWithVerdicts(spec.Must, map[spec.ID]result.Verdict{"a": result.Conformant})
+	passed.Checks = []CheckVerdict{{Result: result.Result{Requirements: []spec.ID{"a"}, Verdict: result.Conformant}}}
 	race := &Expectation{Intermittent: true}
 	for name, c := range map[string]struct {
 		excuses     []*Expectation
@@ -86,11 +86,11 @@ func TestOnlyAPublishedIntermittentDeviationIsNoRegression(t *testing.T) {
 		"beside a new failure":  {[]*Expectation{race, nil}, Regression, Fix},
 		"from a baseline":       {[]*Expectation{{Intermittent: true, Own: true}}, Regression, Fix},
 	} {
-		failed := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.NonConformant}, "a")
+		failed := reportWithVerdicts(spec.Must, map[spec.ID]result.Verdict{"a": result.NonConformant}, "a")
 		for _, x := range c.excuses {
-			result := CheckVerdict{KnownDeviation: x}
-			result.Requirements, result.Verdict = []spec.ID{"a"}, check.NonConformant
-			failed.Checks = append(failed.Checks, result)
+			got := CheckVerdict{KnownDeviation: x}
+			got.Requirements, got.Verdict = []spec.ID{"a"}, result.NonConformant
+			failed.Checks = append(failed.Checks, got)
 		}
 		comes, goes := Changes(passed, failed), Changes(failed, passed)
 		if comes[0].Kind != c.comes || goes[0].Kind != c.goes || Regressed(comes) != (c.comes == Regression) {

@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -58,7 +58,7 @@ func (d *bugDiff) markRegressions() {
 	was, is := d.old.ByID(), d.now.ResultsByID()
 	for i := range d.changes {
 		c, id := &d.changes[i], d.changes[i].Requirement
-		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == check.NonConformant && hasFailureOf(failures, id) && !hasFailureOf(newFailures, id) {
+		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == result.NonConformant && hasFailureOf(failures, id) && !hasFailureOf(newFailures, id) {
 			c.Kind = Relisted
 		}
 	}
@@ -144,13 +144,13 @@ const (
 )
 
 func (c Change) heading() string {
-	result := check.Verdict(cmp.Or(c.newResult, c.New))
+	worst := result.Verdict(cmp.Or(c.newResult, c.New))
 	switch {
 	case c.Untried && (c.Kind == Regression || c.Kind == New):
 		return headingNotTriedBefore
-	case (c.Kind == Regression || c.Kind == New) && result == check.NonConformant, c.Kind == Regression && result == check.Verdict(verdict.Excused):
+	case (c.Kind == Regression || c.Kind == New) && worst == result.NonConformant, c.Kind == Regression && worst == result.Verdict(verdict.Excused):
 		return headingNewBug
-	case c.Kind == Fix && check.Verdict(cmp.Or(c.oldResult, c.Old)) != check.Unknown:
+	case c.Kind == Fix && result.Verdict(cmp.Or(c.oldResult, c.Old)) != result.Unknown:
 		return headingFixedBug
 	case c.Kind == Gone, c.Kind == Regression:
 		return headingNoLongerTested
@@ -206,20 +206,20 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 				indent = "    "
 			}
 			for i, c := range g {
-				result := fmt.Sprintf("%s, was %s", c.Results()[1], c.Results()[0])
+				status := fmt.Sprintf("%s, was %s", c.Results()[1], c.Results()[0])
 				switch same := c.Results()[0].String() == c.Results()[1].String(); {
 				case same && c.Untried:
-					result = "it fails more cases"
+					status = "it fails more cases"
 				case same && c.Bug != "" && c.Kind != Relisted:
-					result = "it also has another bug"
+					status = "it also has another bug"
 				case same:
-					result = fmt.Sprintf("%s in both, but listed under another cause", c.Results()[1])
-				case c.Kind == Relisted && c.Old == string(check.Conformant):
-					result += "; the old report has this bug under another requirement"
-				case c.Kind == Relisted && c.New == string(check.Conformant):
-					result += "; the new report has this bug under another requirement"
+					status = fmt.Sprintf("%s in both, but listed under another cause", c.Results()[1])
+				case c.Kind == Relisted && c.Old == string(result.Conformant):
+					status += "; the old report has this bug under another requirement"
+				case c.Kind == Relisted && c.New == string(result.Conformant):
+					status += "; the new report has this bug under another requirement"
 				}
-				fmt.Fprintf(w, "%s%s (%s): %s\n", indent, c.Requirement, c.Level, result)
+				fmt.Fprintf(w, "%s%s (%s): %s\n", indent, c.Requirement, c.Level, status)
 				if i == 0 && c.Why != "" && c.Why != lastWhy && c.Kind != Fix && c.Kind != Relisted {
 					lastWhy = c.Why
 					fmt.Fprintf(w, "%s  %s\n", indent, visible(c.Why))

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Every output format must mention a program that exited unexpectedly, and an interruption, even if all checks passed.
 func TestEndedProgramsAndInterruptionsAreNoPass(t *testing.T) {
-	results := []check.Result{result(requirement(t, spec.Must), "a", check.Conformant)}
+	results := []result.Result{resultOf(requirement(t, spec.Must), "a", result.Conformant)}
 	for name, c := range map[string]struct {
 		run  Run
 		want string
@@ -32,7 +32,7 @@ func TestEndedProgramsAndInterruptionsAreNoPass(t *testing.T) {
 			}
 			continue
 		}
-		if r.Verdict != check.Unknown || r.ExitCode() != ExitUnknown {
+		if r.Verdict != result.Unknown || r.ExitCode() != ExitUnknown {
 			t.Errorf("%s: verdict %s, exit code %d", name, r.Verdict, r.ExitCode())
 		}
 		for where, said := range map[string]string{"text": text.String(), "JUnit": string(junit), "verdict": r.VerdictLine()} {

@@ -6,8 +6,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/bands"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -25,7 +26,7 @@ func (c *CheckVerdict) checkEvidence() error {
 			}
 		}
 	}
-	if f := c.Failure; f != nil && len(f.Cases) > 0 && !slices.ContainsFunc(f.Cases, func(s check.CaseSeen) bool { return !s.Met }) {
+	if f := c.Failure; f != nil && len(f.Cases) > 0 && !slices.ContainsFunc(f.Cases, func(s result.CaseSeen) bool { return !s.Met }) {
 		return fmt.Errorf("it failed, but all of its cases passed")
 	}
 	return nil
@@ -33,7 +34,7 @@ func (c *CheckVerdict) checkEvidence() error {
 
 // verifyAddresses validates the cluster IPs that a passed check recorded against the requirements that it tests: they are usable, distinct, and
 // from the upper band first. A check that fills a range for another purpose may pass although one of the addresses is wrong.
-func (c *CheckVerdict) verifyAddresses(a *check.Addresses) error {
+func (c *CheckVerdict) verifyAddresses(a *result.Addresses) error {
 	cidr, err := netip.ParsePrefix(a.ServiceCIDR)
 	if err != nil {
 		return fmt.Errorf("%q is not a valid Service CIDR", visible(a.ServiceCIDR))
@@ -41,20 +42,20 @@ func (c *CheckVerdict) verifyAddresses(a *check.Addresses) error {
 	if bits := cidr.Addr().BitLen() - cidr.Bits(); bits > 31 {
 		return fmt.Errorf("%s is too large for address offsets", cidr)
 	}
-	if c.Verdict != check.Conformant {
+	if c.Verdict != result.Conformant {
 		return nil
 	}
 	tests := func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }
-	bands, seen, lower := check.BandsOf(cidr), map[int]bool{}, 0
+	b, seen, lower := bands.Of(cidr), map[int]bool{}, 0
 	for _, offset := range a.Offsets {
-		addr := check.AddressPlus(bands.Network, big.NewInt(int64(offset)))
-		usable := bands.InStatic(addr) || bands.InDynamic(addr)
+		addr := bands.AddressPlus(b.Network, big.NewInt(int64(offset)))
+		usable := b.InStatic(addr) || b.InDynamic(addr)
 		switch {
 		case offset < 0 || !cidr.Contains(addr) || !usable && tests(spec.AllocDynamicNotNetworkOrBroadcast):
 			return fmt.Errorf("it is conformant, but the unusable address %s was allocated", addr)
 		case seen[offset] && tests(spec.AllocUnique):
 			return fmt.Errorf("it is conformant, but %s was allocated twice", addr)
-		case bands.InStatic(addr):
+		case b.InStatic(addr):
 			lower++
 		case lower > 0 && usable && tests(spec.AllocUpperBandFirst):
 			return fmt.Errorf("it is conformant, but %s from the upper band was allocated after an address from the lower band", addr)

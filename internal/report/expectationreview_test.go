@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestExpectationReview(t *testing.T) {
@@ -16,27 +16,27 @@ func TestExpectationReview(t *testing.T) {
 	for name, tc := range map[string]struct {
 		list    Expectations
 		entry   Expectation
-		verdict check.Verdict
+		verdict result.Verdict
 		exit    int
 		note    string
 	}{
-		"built-in passes":          {builtIn, Expectation{}, check.Conformant, 0, "did not occur"},
-		"built-in passes, strict":  {strict, Expectation{}, check.Conformant, 1, ""},
-		"built-in expired":         {builtIn, Expectation{Expires: past}, check.NonConformant, 0, ""},
-		"built-in expired, strict": {strict, Expectation{Expires: past}, check.NonConformant, 0, "due for review since " + past},
-		"built-in, other version":  {builtIn, Expectation{Versions: "<1.30"}, check.NonConformant, 1, ""},
-		"own passes":               {builtIn, Expectation{Own: true}, check.Conformant, 1, ""},
-		"own fails":                {builtIn, Expectation{Own: true}, check.NonConformant, 0, ""},
-		"own expired":              {builtIn, Expectation{Own: true, Expires: past}, check.NonConformant, 1, "expired on " + past},
-		"own, other version":       {builtIn, Expectation{Own: true, Versions: "<1.30"}, check.NonConformant, 1, `"<1.30" does not include "v1.37.1"`},
-		"own, other mode":          {builtIn, Expectation{Own: true, ProxyMode: "ipvs"}, check.NonConformant, 1, `proxyMode is "ipvs"`},
-		"own, wrong pattern":       {builtIn, Expectation{Own: true, Check: "a"}, check.NonConformant, 1, `such as "alloc-unique: a"`},
+		"built-in passes":          {builtIn, Expectation{}, result.Conformant, 0, "did not occur"},
+		"built-in passes, strict":  {strict, Expectation{}, result.Conformant, 1, ""},
+		"built-in expired":         {builtIn, Expectation{Expires: past}, result.NonConformant, 0, ""},
+		"built-in expired, strict": {strict, Expectation{Expires: past}, result.NonConformant, 0, "due for review since " + past},
+		"built-in, other version":  {builtIn, Expectation{Versions: "<1.30"}, result.NonConformant, 1, ""},
+		"own passes":               {builtIn, Expectation{Own: true}, result.Conformant, 1, ""},
+		"own fails":                {builtIn, Expectation{Own: true}, result.NonConformant, 0, ""},
+		"own expired":              {builtIn, Expectation{Own: true, Expires: past}, result.NonConformant, 1, "expired on " + past},
+		"own, other version":       {builtIn, Expectation{Own: true, Versions: "<1.30"}, result.NonConformant, 1, `"<1.30" does not include "v1.37.1"`},
+		"own, other mode":          {builtIn, Expectation{Own: true, ProxyMode: "ipvs"}, result.NonConformant, 1, `proxyMode is "ipvs"`},
+		"own, wrong pattern":       {builtIn, Expectation{Own: true, Check: "a"}, result.NonConformant, 1, `such as "alloc-unique: a"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.entry.Requirement = id
 			tc.list.Deviations = []Expectation{tc.entry}
 			run := Run{Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}, Started: time.Now(), Expectations: tc.list}
-			results := []check.Result{result(id, "a", tc.verdict)}
+			results := []result.Result{resultOf(id, "a", tc.verdict)}
 			whole := Build(run, results)
 			run.Selection = &Selection{Shard: &Shard{Shard: candidate.Shard{Index: 1, Of: 1}, Checks: 1}}
 			merged, err := MergeShards([]ShardReport{{Report: Build(run, results)}})

@@ -9,9 +9,9 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Limits on the list of failures in the terminal. The report files show more.
@@ -107,7 +107,7 @@ func (c *CheckVerdict) reproductionEffort() int {
 	if t := c.Failure.Transcript; t != nil && t.Obstacle == "" {
 		return len(t.Steps)
 	}
-	shrunk := func(o check.Outcome) bool { return o.Context != nil && len(o.Context.Needs) > 0 }
+	shrunk := func(o result.Outcome) bool { return o.Context != nil && len(o.Context.Needs) > 0 }
 	if c.Failure.Diagnosed && !slices.ContainsFunc(c.Outcomes, shrunk) { // rank it last: the scenario was not minimized
 		return 2*withoutScript + len(c.Failure.Message)
 	}
@@ -142,7 +142,7 @@ func (c *CheckVerdict) BreaksMust() bool { return len(c.BrokenMusts()) > 0 }
 func (c *CheckVerdict) BrokenMusts() []spec.ID {
 	return slices.DeleteFunc(slices.Clone(c.Requirements), func(id spec.ID) bool {
 		r := spec.Default().Get(id)
-		return c.KnownDeviation != nil || r == nil || r.Level != spec.Must || c.For(id).KnownDeviation != nil || c.VerdictOn(id) != check.NonConformant
+		return c.KnownDeviation != nil || r == nil || r.Level != spec.Must || c.For(id).KnownDeviation != nil || c.VerdictOn(id) != result.NonConformant
 	})
 }
 

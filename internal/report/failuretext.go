@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -72,7 +72,7 @@ func (v *failureView) text(p Palette, b displayLimits, further ...detail) string
 	}
 	title := cmp.Or(idAndTitle(v.Check.Check), checkid.Title(v.Check.Check))
 	if !strings.Contains(title, v.Check.ServiceCIDR) {
-		title = check.DisplayName(title, v.Check.ServiceCIDR)
+		title = result.DisplayName(title, v.Check.ServiceCIDR)
 	}
 	add(detail{Label: "Check", Lines: []string{title + parenthesizedSuffix(location)}})
 	lines = append(lines, "")
@@ -226,7 +226,7 @@ func failureText(c *CheckVerdict) string {
 // separate reason, as when the failure simply ended the check.
 func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	for _, o := range c.Outcomes {
-		if c.Failure != nil && o.State == verdict.Inconclusive && slices.Contains(ids, o.Requirement) && c.VerdictOn(o.Requirement) == check.Unknown {
+		if c.Failure != nil && o.State == verdict.Inconclusive && slices.Contains(ids, o.Requirement) && c.VerdictOn(o.Requirement) == result.Unknown {
 			if _, excused := c.Excused[o.Requirement]; !excused {
 				return o.Evidence
 			}

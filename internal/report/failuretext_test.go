@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 func TestOneBugIsOneShortBlock(t *testing.T) {
 	must := requirement(t, spec.Must)
-	var results []check.Result
+	var results []result.Result
 	for i := range 30 {
-		r := result(must, fmt.Sprint("check ", i), check.NonConformant)
+		r := resultOf(must, fmt.Sprint("check ", i), result.NonConformant)
 		r.Failure.Message = "after: x\nnot met\n   client  to  expected  observed\n" + strings.Repeat("✗  pod a   b   refused   dropped\n", 40)
 		r.Failure.Offending = []string{"kubectl patch", "kubectl get"}
 		results = append(results, r)
@@ -37,7 +37,7 @@ func TestOneBugIsOneShortBlock(t *testing.T) {
 
 func TestAFailedShouldSaysWhichMustItLeavesUnknown(t *testing.T) {
 	should, must := requirement(t, spec.Should), requirement(t, spec.Must)
-	r := result(should, "a", check.NonConformant)
+	r := resultOf(should, "a", result.NonConformant)
 	r.Requirements, r.Failure.Violated, r.Failure.Undecided = []spec.ID{should, must}, []spec.ID{should}, []spec.ID{must}
 	if block := failureText(&CheckVerdict{Result: r}); !strings.Contains(strings.Join(strings.Fields(block), " "), "leaves MUST requirements inconclusive: "+string(must)) {
 		t.Errorf("got\n%s", block)
@@ -46,12 +46,12 @@ func TestAFailedShouldSaysWhichMustItLeavesUnknown(t *testing.T) {
 
 func TestJUnitErrorsHaveABodyAndPassesNoOutput(t *testing.T) {
 	must := requirement(t, spec.Must)
-	unknown := CheckVerdict{Result: result(must, "a", check.Unknown), Effect: check.Unknown}
+	unknown := CheckVerdict{Result: resultOf(must, "a", result.Unknown), Effect: result.Unknown}
 	if j := unknown.junit(); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
 		t.Errorf("an unknown check: %+v", j.Error)
 	}
-	passed := CheckVerdict{Result: result(must, "b", check.Conformant)}
-	passed.Evidence = []check.Evidence{{Name: "n", Value: "v"}}
+	passed := CheckVerdict{Result: resultOf(must, "b", result.Conformant)}
+	passed.Evidence = []result.Evidence{{Name: "n", Value: "v"}}
 	if j := passed.junit(); j.Output != "" {
 		t.Errorf("a check that passed has the output %q", j.Output)
 	}
@@ -61,14 +61,14 @@ func TestABriefLogNamesLaterFailuresTogether(t *testing.T) {
 	var out strings.Builder
 	log := Log{Brief: true}
 	for _, q := range spec.Default().Requirements[:unthrottledLines+5] {
-		log.Write(&out, &CheckVerdict{Result: result(q.ID, "a", check.NonConformant)})
+		log.Write(&out, &CheckVerdict{Result: resultOf(q.ID, "a", result.NonConformant)})
 	}
 	if n := strings.Count(out.String(), "\n"); n != unthrottledLines {
 		t.Errorf("%d lines:\n%s", n, &out)
 	}
 	out.Reset()
 	log.lastPrintTime = log.lastPrintTime.Add(-logInterval)
-	log.Write(&out, &CheckVerdict{Result: result(spec.AllocUnique, "b", check.Conformant)})
+	log.Write(&out, &CheckVerdict{Result: resultOf(spec.AllocUnique, "b", result.Conformant)})
 	if next := spec.Default().Requirements[unthrottledLines].ID; !strings.HasPrefix(out.String(), "failed  "+string(next)) || !strings.HasSuffix(out.String(), " and 3 more\n") {
 		t.Errorf("a minute later: %q", &out)
 	}
@@ -78,11 +78,11 @@ func TestABriefLogNamesTheFirstFailureAtOnce(t *testing.T) {
 	var out strings.Builder
 	log := Log{Brief: true}
 	for _, title := range []string{"a", "b", "c"} {
-		c := result(spec.AllocUnique, title, check.Unknown)
+		c := resultOf(spec.AllocUnique, title, result.Unknown)
 		c.Reason = title
 		log.Write(&out, &CheckVerdict{Result: c})
 	}
-	log.Write(&out, &CheckVerdict{Result: result(spec.AllocUnique, "d", check.NonConformant)})
+	log.Write(&out, &CheckVerdict{Result: resultOf(spec.AllocUnique, "d", result.NonConformant)})
 	if want := "inconclusive  alloc-unique: a\n    a\nfailed  alloc-unique (MUST)\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}

@@ -13,11 +13,12 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/model/bands"
 	"github.com/service-conformance/conformance/internal/report/nodenames"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -64,7 +65,7 @@ type detail struct {
 // failureViews returns the failures that are not known deviations, MUSTs first. Requirements that fail together, or because of one another,
 // share a view.
 func (r *Report) failureViews() (views []failureView) {
-	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NonConformant })
+	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != result.NonConformant })
 	blocks := map[spec.ID]int{}
 	for _, root := range r.Roots {
 		blocks[root.Requirement] = root.Blocks
@@ -80,7 +81,7 @@ func (r *Report) failureViews() (views []failureView) {
 	bugs := r.unexpectedBugs()
 	for _, q := range r.Requirements { // also show a requirement that is blamed on another failure but has its own bug
 		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
-		if q.Verdict == check.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
+		if q.Verdict == result.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
 			failed = append(failed, q)
 		}
 	}
@@ -223,8 +224,8 @@ func (c *CheckVerdict) failureViews() (views []failureView) {
 const maxShownCases = 3
 
 func (c *CheckVerdict) failureView(id spec.ID) failureView {
-	o := check.Outcome{Evidence: c.Failure.Message}
-	if i := slices.IndexFunc(c.Outcomes, func(o check.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated }); i >= 0 {
+	o := result.Outcome{Evidence: c.Failure.Message}
+	if i := slices.IndexFunc(c.Outcomes, func(o result.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated }); i >= 0 {
 		o = c.Outcomes[i]
 	}
 	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence, unreachedMusts: c.unreachedMusts()}
@@ -326,7 +327,7 @@ func shortenNames(text string) string {
 func contextDetails(c *verdict.Context) (facts []detail) {
 	for _, text := range c.ServiceCIDRs {
 		if cidr, err := netip.ParsePrefix(text); err == nil {
-			if b := check.BandsOf(cidr); b.Offset > 0 {
+			if b := bands.Of(cidr); b.Offset > 0 {
 				text += fmt.Sprintf(": lower band %s-%s, upper band %s-%s", b.First, b.StaticLast, b.DynamicFirst, b.Last)
 			}
 		}
@@ -335,7 +336,7 @@ func contextDetails(c *verdict.Context) (facts []detail) {
 	var first, last int
 	if n, _ := fmt.Sscanf(c.NodePorts, "%d-%d", &first, &last); n == 2 {
 		text := "node ports " + c.NodePorts
-		if band := check.NodePortBand(first, last); band > 0 {
+		if band := bands.OfNodePorts(first, last); band > 0 {
 			text += fmt.Sprintf(": lower band %d-%d, upper band %d-%d", first, first+band-1, first+band, last)
 		}
 		facts = appendDetail(facts, "Range", text)
@@ -455,7 +456,7 @@ func observationText(o *verdict.Observation) string {
 func (v *failureView) sentence() string {
 	if len(v.failedCases) == 0 {
 		text := v.message
-		if i := slices.IndexFunc(v.Check.Failure.Cases, func(c check.CaseSeen) bool { return !c.Met }); i >= 0 && v.Check.Failure.Message == text {
+		if i := slices.IndexFunc(v.Check.Failure.Cases, func(c result.CaseSeen) bool { return !c.Met }); i >= 0 && v.Check.Failure.Message == text {
 			c := v.Check.Failure.Cases[i]
 			text = fmt.Sprintf("%s to %s: expected %s, observed %s", c.Clients, strings.Join(c.To, ", "), c.Expected, c.Observed)
 		}
@@ -529,7 +530,7 @@ func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
 // unreachedMusts returns the MUST requirements that the check left inconclusive, provided that it failed no MUST requirement.
 func (c *CheckVerdict) unreachedMusts() (musts []spec.ID) {
 	for _, id := range c.Requirements {
-		if r := spec.Default().Get(id); r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.Unknown && !c.BreaksMust() && !slices.Contains(musts, id) {
+		if r := spec.Default().Get(id); r != nil && r.Level == spec.Must && c.VerdictOn(id) == result.Unknown && !c.BreaksMust() && !slices.Contains(musts, id) {
 			musts = append(musts, id)
 		}
 	}

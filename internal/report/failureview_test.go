@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -22,7 +22,7 @@ func TestAFailureLeadsWithTheViolatedRequirementAndMarksTheWrongCells(t *testing
 		}
 	}
 	passed, violated := spec.ProxyAffinityTimeout, spec.ProxyInternalLocalDrops
-	r := Build(Run{}, []check.Result{result(passed, "a", check.NonConformant).WithOutcomes([]check.Outcome{
+	r := Build(Run{}, []result.Result{resultOf(passed, "a", result.NonConformant).WithOutcomes([]result.Outcome{
 		{Requirement: passed, State: verdict.Held},
 		{Requirement: violated, State: verdict.Violated, Evidence: "the stored message", Observations: []verdict.Case{
 			probe("worker-1", verdict.ToClusterIP, "10.96.0.40:80", true), probe("worker-2", verdict.ToClusterIP, "10.96.0.40:80", false),
@@ -53,13 +53,13 @@ func TestAFailureLeadsWithTheViolatedRequirementAndMarksTheWrongCells(t *testing
 
 func TestABugThatAnotherRequirementsCheckAlsoMeetsKeepsItsName(t *testing.T) {
 	const drops, health = spec.ProxyInternalLocalDrops, spec.ProxyTerminatingHealthCheckFails
-	failure := func(id spec.ID, title string, f bug.Facts) check.Result {
-		r := result(id, title, check.NonConformant)
+	failure := func(id spec.ID, title string, f bug.Facts) result.Result {
+		r := resultOf(id, title, result.NonConformant)
 		r.Suite = "proxy"
-		return r.WithOutcomes([]check.Outcome{{Requirement: id, State: verdict.Violated, Evidence: title, Observations: []verdict.Case{{Facts: f}}}})
+		return r.WithOutcomes([]result.Outcome{{Requirement: id, State: verdict.Violated, Evidence: title, Observations: []verdict.Case{{Facts: f}}}})
 	}
 	healthy := bug.Facts{From: "external", To: "healthCheckNodePort", Observed: "http-200", Breaks: health}
-	views := Build(Run{}, []check.Result{
+	views := Build(Run{}, []result.Result{
 		failure(drops, "a", bug.Facts{From: "pod", To: "clusterIP", Observed: bug.RemoteEndpoint}), failure(drops, "b", healthy), failure(health, "c", healthy),
 	}).failureViews()
 	var got []spec.ID

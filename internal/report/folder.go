@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/owned"
 	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/scratch"
@@ -140,7 +140,7 @@ func CheckFolder(dir string) error {
 }
 
 // Add keeps a result.
-func (f *Folder) Add(r *check.Result) error { return f.keep(r) }
+func (f *Folder) Add(r *result.Result) error { return f.keep(r) }
 
 // keep writes a line that a crash leaves.
 func (f *Folder) keep(what any) error {

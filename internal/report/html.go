@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var (
@@ -88,7 +88,7 @@ func newPageFailures(views []failureView) (all []pageFailure) {
 		if v.Table != nil {
 			v.Findings = slices.Concat(v.Table.Legend, v.Findings)
 		}
-		all = append(all, pageFailure{v, v.relatedDetails(fullLimits), check.DisplayName(checkid.Title(v.Check.Check), v.Check.ServiceCIDR)})
+		all = append(all, pageFailure{v, v.relatedDetails(fullLimits), result.DisplayName(checkid.Title(v.Check.Check), v.Check.ServiceCIDR)})
 	}
 	return all
 }
@@ -125,21 +125,21 @@ type checkView struct {
 	Failures []pageFailure
 	Times    string
 	// Gap explains why the check did not test the requirement that it is listed under.
-	Gap   *check.Gap
+	Gap   *result.Gap
 	Bands []cidrPicture
 	// Timelines is filled in after the page is sorted. NotDrawn is set if a timeline was omitted to limit the page's size.
 	Timelines []*timelinePicture
 	NotDrawn  bool
 }
 
-var cssClassByVerdict = map[check.Verdict]string{
-	check.Conformant: "good", check.NonConformant: "bad", check.Blocked: "unknown", check.Unknown: "unknown", check.NotJudged: "unjudged", check.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad",
+var cssClassByVerdict = map[result.Verdict]string{
+	result.Conformant: "good", result.NonConformant: "bad", result.Blocked: "unknown", result.Unknown: "unknown", result.NotJudged: "unjudged", result.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad",
 }
 
 // ClassOf returns the CSS class of a verdict.
-func ClassOf(v check.Verdict) string { return cssClassByVerdict[v] }
+func ClassOf(v result.Verdict) string { return cssClassByVerdict[v] }
 
-func cssClassAndResult(v check.Verdict, known bool) (class, named string) {
+func cssClassAndResult(v result.Verdict, known bool) (class, named string) {
 	if known {
 		return "known", "known deviation"
 	}
@@ -166,7 +166,7 @@ func (r *Report) HTML() ([]byte, error) {
 		}
 	}
 	if r.isPassedQuickRun() {
-		v.Class = cssClassByVerdict[check.Conformant]
+		v.Class = cssClassByVerdict[result.Conformant]
 	}
 	v.Failures, v.CIDRs = newPageFailures(r.failureViews()), r.cidrPictures()
 	if len(v.CIDRs) > maxExpandedCIDRs {
@@ -222,7 +222,7 @@ func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 // classAndResult returns the CSS class and the stored name of the check's result for a requirement.
 func (c *CheckVerdict) classAndResult(id spec.ID) (class, named string) {
 	on := c.ResultOn(id)
-	return cssClassAndResult(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
+	return cssClassAndResult(on, on == result.NonConformant && c.For(id).KnownDeviation != nil)
 }
 
 // primaryRequirement returns the requirement under which the page shows the check's details: the one with the worst result. Among equals, it
@@ -230,7 +230,7 @@ func (c *CheckVerdict) classAndResult(id spec.ID) (class, named string) {
 func (c *CheckVerdict) primaryRequirement() spec.ID {
 	rank := func(id spec.ID) int {
 		on := c.VerdictOn(id)
-		if on == check.NotJudged && c.endedAtKnownDeviation() {
+		if on == result.NotJudged && c.endedAtKnownDeviation() {
 			return -1
 		}
 		return 2*severityOfClass(cssClassByVerdict[c.ResultOn(id)]) - min(1, len(c.BlockedBy[id]))
@@ -239,10 +239,10 @@ func (c *CheckVerdict) primaryRequirement() spec.ID {
 }
 
 // formatConvergenceTimes formats times to consistency on one line. Repeats of the same change are shown once, with their maximum.
-func formatConvergenceTimes(all []check.Convergence) string {
+func formatConvergenceTimes(all []result.Convergence) string {
 	var texts []string
-	for _, g := range groupBy(all, func(c check.Convergence) string { return c.What }) {
-		text := g[0].What + ": " + formatTwoDecimalSeconds(slices.MaxFunc(g, func(a, b check.Convergence) int { return cmp.Compare(a.Seconds, b.Seconds) }).Seconds)
+	for _, g := range groupBy(all, func(c result.Convergence) string { return c.What }) {
+		text := g[0].What + ": " + formatTwoDecimalSeconds(slices.MaxFunc(g, func(a, b result.Convergence) int { return cmp.Compare(a.Seconds, b.Seconds) }).Seconds)
 		if len(g) > 1 {
 			text += fmt.Sprintf(" at most, %d times", len(g))
 		}

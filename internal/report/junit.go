@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -114,7 +114,7 @@ func (r *Report) junitSuites() []junitSuite {
 		if r.stoppedAfterFailure() && r.hasReason(c, verdict.Interrupted) {
 			j.skipError()
 		}
-		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
+		j.Name = result.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
 		if j.Failure != nil && c.Failure != nil {
 			j.Failure.Text += printable("\nrerun: " + r.rerun(c) + "\n")
 		}
@@ -126,7 +126,7 @@ func (r *Report) junitSuites() []junitSuite {
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
 func (c *CheckVerdict) junit() junitCase {
 	j := junitCase{Classname: "conformance." + c.Suite}
-	if c.Verdict != check.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
+	if c.Verdict != result.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
 		j.Output = c.aboutText() + evidenceText(&c.Result)
 	}
 	j.Output, j.Flaky = j.Output+c.retryText(), c.flakyFailures()
@@ -138,22 +138,22 @@ func (c *CheckVerdict) junit() junitCase {
 	}
 	skipped := func(why, text string) { j.Skipped = &junitMessage{Message: printable(why), Text: printable(text)} }
 	switch {
-	case c.Effect == check.NonConformant:
-		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(check.NonConformant), Text: printable(c.junitBody())}
-	case c.Effect == check.Unknown:
+	case c.Effect == result.NonConformant:
+		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(result.NonConformant), Text: printable(c.junitBody())}
+	case c.Effect == result.Unknown:
 		why := cmp.Or(oneLine(c.alsoUnknown(c.Requirements...)), c.Line())
-		j.Error = &junitMessage{Message: printable(why), Type: string(check.Unknown), Text: printable(c.junitBody())}
+		j.Error = &junitMessage{Message: printable(why), Type: string(result.Unknown), Text: printable(c.junitBody())}
 	case c.KnownDeviation != nil:
 		skipped("known deviation: "+oneLine(c.KnownDeviation.Reason), c.junitBody())
-	case c.Verdict == check.NonConformant:
+	case c.Verdict == result.NonConformant:
 		skipped(c.Line()+" (only a SHOULD)", c.junitBody())
-	case c.Verdict == check.Unknown:
+	case c.Verdict == result.Unknown:
 		skipped("inconclusive, but only a SHOULD: "+c.Reason, "")
-	case c.Verdict == check.Blocked:
+	case c.Verdict == result.Blocked:
 		skipped(words.Result(c.found().Verdict).String()+", "+blockedText(c), "")
-	case c.Verdict == check.NotJudged:
+	case c.Verdict == result.NotJudged:
 		skipped("not tested: "+c.Line(), "")
-	case c.Verdict == check.NotApplicable:
+	case c.Verdict == result.NotApplicable:
 		skipped("not applicable: "+c.Reason, "")
 	}
 	return j
@@ -188,7 +188,7 @@ func (c *CheckVerdict) aboutText() string {
 // run cannot end well.
 func (c *CheckVerdict) Red() bool {
 	worst := c.onMusts(isMust)
-	return c.Effect != "" || worst == check.NonConformant || worst == check.Unknown
+	return c.Effect != "" || worst == result.NonConformant || worst == result.Unknown
 }
 
 // StableName names the check and its range, the same when its title is reworded.
@@ -253,10 +253,10 @@ func (r *Report) asAWhole() junitSuite {
 		o := r.Objections[i]
 		fail(map[verdict.Reason]string{verdict.SetupFailed: "sets up what the checks need", verdict.Incomplete: "tests every selected MUST", verdict.Undecided: "tests " + o.Part}[o.Reason], line)
 	}
-	if r.Verdict == check.Blocked {
+	if r.Verdict == result.Blocked {
 		fail("finds what blocks", "some requirements depend on a failure that this run does not report")
 	}
-	if r.Verdict == check.NotApplicable || r.Verdict == check.NotJudged {
+	if r.Verdict == result.NotApplicable || r.Verdict == result.NotJudged {
 		fail("decides something", r.verdictOnMusts())
 	}
 	return s
@@ -287,7 +287,7 @@ func printable(s string) string {
 	}, s)
 }
 
-func evidenceText(r *check.Result) string {
+func evidenceText(r *result.Result) string {
 	var b strings.Builder
 	for _, e := range r.Evidence {
 		fmt.Fprintf(&b, "%s: %s\n", e.Name, e.Value)

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -66,7 +66,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 // requirementCase returns the JUnit test case of a requirement. v is the zero value if the requirement has no result.
 func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	switch v.Verdict {
-	case check.Conformant:
+	case result.Conformant:
 		var j junitCase
 		for _, c := range r.checksOf(v.ID) {
 			j.Output, j.Flaky = j.Output+c.retryText(), append(j.Flaky, c.flakyFailures()...)
@@ -82,30 +82,30 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 		view := r.failureView(v.ID, checks)
 		m.Message, m.Text = printable(view.sentence()), printable(view.text(Palette{}, fullLimits))
 	}
-	result := qualifiedResult(v.Verdict).String()
+	status := qualifiedResult(v.Verdict).String()
 	switch {
 	case v.KnownDeviation:
-		result = "known deviation"
+		status = "known deviation"
 	case v.isUntestedOrInapplicable():
-	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.wasOnlyInterrupted(v.ID):
-		result = "not tested"
+	case v.Verdict == result.Unknown && r.stoppedAfterFailure() && r.wasOnlyInterrupted(v.ID):
+		status = "not tested"
 	case v.Level != spec.Must:
-		result += ", but only a " + string(v.Level)
-	case v.Verdict == check.NonConformant:
+		status += ", but only a " + string(v.Level)
+	case v.Verdict == result.NonConformant:
 		m.Type = string(v.Verdict)
 		return junitCase{Failure: m}
 	default:
 		m.Type = string(v.Verdict)
 		return junitCase{Error: m}
 	}
-	m.Message = result + ": " + m.Message
+	m.Message = status + ": " + m.Message
 	return junitCase{Skipped: m}
 }
 
 // wasOnlyInterrupted reports whether every check that left requirement id inconclusive was interrupted by the end of the run.
 func (r *Report) wasOnlyInterrupted(id spec.ID) bool {
 	return !slices.ContainsFunc(r.checksOf(id), func(c *CheckVerdict) bool {
-		return c.Result.VerdictOn(id) == check.Unknown && !r.hasReason(c, verdict.Interrupted)
+		return c.Result.VerdictOn(id) == result.Unknown && !r.hasReason(c, verdict.Interrupted)
 	})
 }
 

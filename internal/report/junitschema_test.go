@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -38,10 +38,10 @@ var junitSchema = map[string]junitElement{
 func TestJUnitFollowsTheSchemaOfJenkins(t *testing.T) {
 	must := requirement(t, spec.Must)
 	unexpected := Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: a", Reason: "it does"}}}
-	retried := result(must, "a", check.Conformant)
+	retried := resultOf(must, "a", result.Conformant)
 	retried.Attempts = []verdict.Attempt{{State: verdict.Violated, Evidence: "why"}}
-	r := Build(Run{Planned: 6, Expectations: unexpected, Started: time.Now(), Interrupted: true}, []check.Result{
-		retried, result(must, "b", check.NonConformant), result(must, "c", check.Unknown), result(must, "d", check.NotApplicable),
+	r := Build(Run{Planned: 6, Expectations: unexpected, Started: time.Now(), Interrupted: true}, []result.Result{
+		retried, resultOf(must, "b", result.NonConformant), resultOf(must, "c", result.Unknown), resultOf(must, "d", result.NotApplicable),
 	})
 	data, err := r.JUnit()
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -23,10 +23,10 @@ import (
 type randomizedRun struct {
 	*rand.Rand
 	Run
-	results []check.Result
+	results []result.Result
 }
 
-var sampleOutcomes = []check.Outcome{
+var sampleOutcomes = []result.Outcome{
 	{State: verdict.Violated}, {State: verdict.Violated, Reason: verdict.Crashed}, {State: verdict.Violated, Incidental: true},
 	{State: verdict.Inconclusive}, {State: verdict.Inconclusive, Reason: verdict.SetupFailed}, {State: verdict.Inconclusive, Reason: verdict.Interrupted},
 	{State: verdict.LeftOut}, {State: verdict.LeftOut, Reason: verdict.OtherServiceCIDR}, {State: verdict.NoCase}, {State: verdict.Bounded}, {State: verdict.Inapplicable},
@@ -46,9 +46,9 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomizedRun)) {
 		top := all[r.IntN(len(all))].ID
 		ids := append([]spec.ID{top, all[r.IntN(len(all))].ID}, spec.Default().Foundations(top)...)
 		for i := range 1 + r.IntN(6) {
-			var outcomes []check.Outcome
+			var outcomes []result.Outcome
 			for _, k := range r.Perm(len(ids))[:1+r.IntN(2)] {
-				o := check.Outcome{State: verdict.Held}
+				o := result.Outcome{State: verdict.Held}
 				if r.IntN(3) == 0 {
 					o = sampleOutcomes[r.IntN(len(sampleOutcomes))]
 					o.Evidence = "some message"
@@ -57,11 +57,11 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomizedRun)) {
 					o.Observations = []verdict.Case{{Subject: "spec.ports[0].port", Observed: verdict.Observation{Text: fmt.Sprint(i)}, Facts: sampleFailureFacts[r.IntN(len(sampleFailureFacts))]}}
 				}
 				o.Requirement = ids[k]
-				if !slices.ContainsFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == ids[k] }) {
+				if !slices.ContainsFunc(outcomes, func(x result.Outcome) bool { return x.Requirement == ids[k] }) {
 					outcomes = append(outcomes, o)
 				}
 			}
-			result := check.Result{Suite: "allocation", Check: fmt.Sprintf("%s: number %d", outcomes[0].Requirement, i), Failure: &check.Failure{Message: "some message"}}
+			result := result.Result{Suite: "allocation", Check: fmt.Sprintf("%s: number %d", outcomes[0].Requirement, i), Failure: &result.Failure{Message: "some message"}}
 			r.results = append(r.results, result.WithOutcomes(outcomes))
 		}
 		law(t, r)
@@ -90,7 +90,7 @@ func verdictsAsJSON(r *Report) string {
 
 func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 	// Earlier releases parsed some of these messages to decide a verdict.
-	texts := []string{"other words", check.Interrupted, contract.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
+	texts := []string{"other words", result.Interrupted, contract.SetupFailed + "x", result.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
 	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		if file, _, err := Baseline(BaselineOptions{}, Build(r.Run, r.results[:len(r.results)/2])); err == nil {
 			r.Expectations = parseUserExpectations(t, string(file))
@@ -167,8 +167,8 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 		}
 
 		passes := slices.Clone(r.results)
-		for i, result := range passes {
-			passes[i] = check.Result{Suite: result.Suite, Check: result.Check, Requirements: result.Requirements, Verdict: check.Conformant}
+		for i, res := range passes {
+			passes[i] = result.Result{Suite: res.Suite, Check: res.Check, Requirements: res.Requirements, Verdict: result.Conformant}
 		}
 		parts := []Part{{Report: first}, {Report: Build(r.Run, passes)}}
 		r.Shuffle(2, func(i, k int) { parts[i], parts[k] = parts[k], parts[i] })
@@ -183,9 +183,9 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 		if code := Build(r.Run, r.results).ExitCode(); err != nil || code == ExitNonConformant {
 			t.Errorf("exit code %d under its own baseline: %v\n%s", code, err, file)
 		}
-		for _, result := range r.results {
-			for _, o := range result.Outcomes {
-				if o.State == verdict.Violated && result.Check == r.checkThatFailedMust() {
+		for _, res := range r.results {
+			for _, o := range res.Outcomes {
+				if o.State == verdict.Violated && res.Check == r.checkThatFailedMust() {
 					o.Observations[0].Facts.Observed = bug.WrongPort
 				}
 			}
@@ -198,10 +198,10 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 
 func TestALostSetUpAndAGapUnderRequireCompleteAreNoPass(t *testing.T) {
 	must, should := requirement(t, spec.Must), requirement(t, spec.Should)
-	lost := result(should, "b", check.Unknown).WithOutcomes([]check.Outcome{{Requirement: should, State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: "no nodes"}})
+	lost := resultOf(should, "b", result.Unknown).WithOutcomes([]result.Outcome{{Requirement: should, State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: "no nodes"}})
 	for reason, r := range map[verdict.Reason]*Report{
-		verdict.SetupFailed: Build(Run{}, []check.Result{result(must, "a", check.Conformant), lost}),
-		verdict.Incomplete:  Build(Run{}, []check.Result{result(should, "a", check.Conformant), result(must, "b", check.NotJudged)}).RequiringComplete(),
+		verdict.SetupFailed: Build(Run{}, []result.Result{resultOf(must, "a", result.Conformant), lost}),
+		verdict.Incomplete:  Build(Run{}, []result.Result{resultOf(should, "a", result.Conformant), resultOf(must, "b", result.NotJudged)}).RequiringComplete(),
 	} {
 		if r.ExitCode() != ExitUnknown || len(r.Objections) != 1 || r.Objections[0].Reason != reason || len(r.Problems()) > 0 {
 			t.Errorf("%s: exit code %d, objections %v, problems %v", reason, r.ExitCode(), r.Objections, r.Problems())

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestCountsAreLimited(t *testing.T) {
@@ -28,13 +28,13 @@ func TestCountsAreLimited(t *testing.T) {
 // BenchmarkDecode reads reports of the usual size and of ten times that, in which one requirement in five fails.
 func BenchmarkDecode(b *testing.B) {
 	for _, n := range []int{1000, 10_000} {
-		var results []check.Result
+		var results []result.Result
 		for i := range n {
-			at, verdict := i%len(spec.Default().Requirements), check.Conformant
+			at, verdict := i%len(spec.Default().Requirements), result.Conformant
 			if at%5 == 0 {
-				verdict = check.NonConformant
+				verdict = result.NonConformant
 			}
-			r := result(spec.Default().Requirements[at].ID, fmt.Sprint(i), verdict)
+			r := resultOf(spec.Default().Requirements[at].ID, fmt.Sprint(i), verdict)
 			r.Uses = []string{spec.FeatureNodePort}
 			results = append(results, r)
 		}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -61,13 +61,13 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 	p := l.Palette
 	defer l.flush(w)
 	switch {
-	case c.Verdict == check.NonConformant && c.KnownDeviation != nil:
+	case c.Verdict == result.NonConformant && c.KnownDeviation != nil:
 		if !l.ShowKnownDeviations {
 			return
 		}
 		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.DisplayName()))
 		fmt.Fprint(w, indentLines(c.KnownDeviation.Reason))
-	case c.Verdict == check.NonConformant:
+	case c.Verdict == result.NonConformant:
 		for _, v := range c.failureViews() {
 			id := v.Requirement.ID
 			if id != "" && (!c.Violates(id) || slices.Contains(l.failedRequirements, id)) || c.For(id).KnownDeviation != nil {
@@ -82,7 +82,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 				fmt.Fprint(w, v.text(p, briefLimits))
 			}
 		}
-	case c.Verdict == check.Unknown && !l.printedReasons[normalizeReason(c.Reason)]:
+	case c.Verdict == result.Unknown && !l.printedReasons[normalizeReason(c.Reason)]:
 		const word = "inconclusive"
 		lines := slices.Concat(wrapWithPrefixes(word+"  ", "      ", c.DisplayName()), wrapWithPrefixes("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
 		if !l.allowLines(len(lines)) { // the final summary prints the reason anyway
@@ -113,7 +113,7 @@ const maxListedReasons = 10
 func (r *Report) WriteReasons(w io.Writer, p Palette) {
 	var reasons []string
 	for _, c := range r.Checks {
-		if reason := c.alsoUnknown(c.Requirements...); reason != "" || c.Verdict == check.Unknown {
+		if reason := c.alsoUnknown(c.Requirements...); reason != "" || c.Verdict == result.Unknown {
 			reasons = append(reasons, cmp.Or(reason, c.Reason))
 		}
 	}

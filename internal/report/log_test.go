@@ -5,21 +5,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestALogStaysShort(t *testing.T) {
 	var text strings.Builder
 	var log Log
-	write := func(r check.Result) { log.Write(&text, &CheckVerdict{Result: r}) }
+	write := func(r result.Result) { log.Write(&text, &CheckVerdict{Result: r}) }
 	for i := range 100 {
-		write(check.Result{Check: fmt.Sprint("red ", i), Verdict: check.NonConformant, Failure: &check.Failure{Message: "a\nb\nc\nd\ne", Location: "proxy/x.go:1"}})
-		write(check.Result{Check: fmt.Sprint("lost ", i), Verdict: check.Unknown, Reason: fmt.Sprintf("pod p-%d did not start", i)})
+		write(result.Result{Check: fmt.Sprint("red ", i), Verdict: result.NonConformant, Failure: &result.Failure{Message: "a\nb\nc\nd\ne", Location: "proxy/x.go:1"}})
+		write(result.Result{Check: fmt.Sprint("lost ", i), Verdict: result.Unknown, Reason: fmt.Sprintf("pod p-%d did not start", i)})
 	}
-	write(check.Result{Check: "other", Verdict: check.Unknown, Reason: "no answer"})
-	write(check.Result{Check: "fine", Verdict: check.Conformant})
-	write(check.Result{Check: "later", Verdict: check.Blocked})
+	write(result.Result{Check: "other", Verdict: result.Unknown, Reason: "no answer"})
+	write(result.Result{Check: "fine", Verdict: result.Conformant})
+	write(result.Result{Check: "later", Verdict: result.Blocked})
 	got := text.String()
 	if n := strings.Count(got, "(proxy/x.go:1)"); n != maxFullFailures {
 		t.Errorf("%d failures were told in full, want %d", n, maxFullFailures)
@@ -37,11 +37,11 @@ func TestALogStaysShort(t *testing.T) {
 func TestReasonsAreCounted(t *testing.T) {
 	r := &Report{}
 	for i := range 12 {
-		r.Checks = append(r.Checks, CheckVerdict{Result: check.Result{Verdict: check.Unknown, Reason: fmt.Sprintf("pod p-%d did not start\nits log", i)}})
-		r.Checks = append(r.Checks, CheckVerdict{Result: check.Result{Verdict: check.Unknown, Reason: "odd " + strings.Repeat("x", i+1)}})
+		r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Unknown, Reason: fmt.Sprintf("pod p-%d did not start\nits log", i)}})
+		r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Unknown, Reason: "odd " + strings.Repeat("x", i+1)}})
 	}
 	root := spec.ID("proxy-root")
-	r.Checks = append(r.Checks, CheckVerdict{Result: check.Result{Verdict: check.Blocked}, BlockedBy: map[spec.ID][]spec.ID{"a": {root}}})
+	r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Blocked}, BlockedBy: map[spec.ID][]spec.ID{"a": {root}}})
 	var text strings.Builder
 	r.WriteReasons(&text, Palette{})
 	got := text.String()

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // ChangesRequiringComplete is like Changes, but also reports a regression for each check that passed or failed in the old report and is no longer
@@ -43,5 +43,5 @@ func ChangesRequiringComplete(old, now *Report) (all []Change) {
 }
 
 func (c *CheckVerdict) passedOrFailed() bool {
-	return c.Verdict == check.Conformant || c.Failure != nil
+	return c.Verdict == result.Conformant || c.Failure != nil
 }

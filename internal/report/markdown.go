@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // maxMarkdownSize limits the size of report.md, because pull request comments and step summaries take at most 64 KiB.
@@ -29,11 +29,11 @@ func (r *Report) Markdown() ([]byte, error) {
 	}
 	b.WriteString("\n")
 	r.writeMarkdownFailures(&b)
-	r.writeRequirementTable(&b, "Failed", func(v RequirementVerdict) bool { return v.Verdict == check.NonConformant && !v.KnownDeviation })
-	r.writeRequirementTable(&b, "Inconclusive", func(v RequirementVerdict) bool { return v.Verdict == check.Unknown })
+	r.writeRequirementTable(&b, "Failed", func(v RequirementVerdict) bool { return v.Verdict == result.NonConformant && !v.KnownDeviation })
+	r.writeRequirementTable(&b, "Inconclusive", func(v RequirementVerdict) bool { return v.Verdict == result.Unknown })
 	r.writeCIDRPictures(&b)
 	r.writeRequirementTable(&b, "Known deviations", func(v RequirementVerdict) bool { return v.KnownDeviation })
-	r.writeRequirementTable(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged && !v.OutOfScope })
+	r.writeRequirementTable(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == result.NotJudged && !v.OutOfScope })
 	r.writeRequirementTable(&b, "Not tested, and not required of one cluster", func(v RequirementVerdict) bool { return v.OutOfScope })
 	if len(r.Profiles) > 0 && b.Len() < maxMarkdownSize-4<<10 {
 		b.WriteString("\n## Profiles\n\n| profile | result | passed | failed | known deviations | inconclusive | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
@@ -136,34 +136,34 @@ func (r *Report) writeRequirementTable(b *strings.Builder, title string, include
 }
 
 // Why explains a requirement's verdict, using the first check that has that verdict.
-func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
-	if slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool { return v.ID == id && v.Verdict == check.Blocked }) {
-		verdict = check.Blocked
+func (r *Report) Why(id spec.ID, verdict result.Verdict) string {
+	if slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool { return v.ID == id && v.Verdict == result.Blocked }) {
+		verdict = result.Blocked
 	}
 	unexcused := slices.ContainsFunc(r.Roots, func(root Root) bool { return root.Requirement == id })
 	for _, c := range r.checksOf(id) {
 		c = c.For(id)
-		if why := c.alsoUnknown(id); verdict == check.Unknown && why != "" {
+		if why := c.alsoUnknown(id); verdict == result.Unknown && why != "" {
 			return oneLine(why)
 		}
 		// Older reports say "unknown" for a requirement that a check did not reach because of a known deviation, so accept that verdict too.
-		hasVerdict := c.VerdictOn(id) == verdict || verdict == check.Unknown && c.found().VerdictOn(id) == verdict
+		hasVerdict := c.VerdictOn(id) == verdict || verdict == result.Unknown && c.found().VerdictOn(id) == verdict
 		if !hasVerdict || unexcused && c.KnownDeviation != nil {
 			continue
 		}
 		switch {
-		case verdict == check.NotJudged && c.Gap(id) != nil:
+		case verdict == result.NotJudged && c.Gap(id) != nil:
 			return oneLine(c.Gap(id).Reason) + remedySuffix(c.Gap(id).TestedBy)
 		case c.KnownDeviation != nil && c.Failure != nil:
 			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineForRequirement(id)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)
-		case verdict == check.Blocked:
+		case verdict == result.Blocked:
 			return blockedText(c) + ": " + c.lineForRequirement(id)
 		}
 		return c.lineForRequirement(id)
 	}
-	if verdict == check.NotJudged {
+	if verdict == result.NotJudged {
 		return "none of its checks ran"
 	}
 	return ""

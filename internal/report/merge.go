@@ -2,12 +2,11 @@ package report
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -26,13 +25,13 @@ func Merge(run Run, parts []Part) *Report {
 	tier := run.Candidate.Tier
 	run.Candidate, run.Planned = Described(parts), 0
 	run.Candidate.Tier = tier
-	var results []check.Result
+	var results []result.Result
 	tested := map[[2]string]bool{}      // checks that some part tested
 	withTraffic := map[[2]string]bool{} // checks listed by a cluster with a data plane; only such a cluster's "not tested" results are kept
 	for _, p := range parts {
 		for _, c := range p.Report.Checks {
 			name := [2]string{c.Suite, c.Check}
-			tested[name] = tested[name] || c.Verdict != check.NotJudged
+			tested[name] = tested[name] || c.Verdict != result.NotJudged
 			withTraffic[name] = withTraffic[name] || p.Report.Candidate.Has(spec.DataPlane)
 		}
 	}
@@ -46,7 +45,7 @@ func Merge(run Run, parts []Part) *Report {
 		for _, c := range p.Report.Checks {
 			r := *c.found()
 			name := [2]string{r.Suite, r.Check}
-			if r.Verdict == check.NotJudged && r.ServiceCIDR == "" && (tested[name] || withTraffic[name] && !p.Report.Candidate.Has(spec.DataPlane)) {
+			if r.Verdict == result.NotJudged && r.ServiceCIDR == "" && (tested[name] || withTraffic[name] && !p.Report.Candidate.Has(spec.DataPlane)) {
 				continue
 			}
 			if (len(parts) > 1 || run.Selection.ofShard() && run.Selection.Shard.Plan != "") && r.ServiceCIDR == "" {
@@ -66,8 +65,8 @@ func Merge(run Run, parts []Part) *Report {
 }
 
 // worseResult returns the worse of two results of one check. If both failed, the returned result combines their failures.
-func worseResult(a, b check.Result) check.Result {
-	if check.Worse(a.Verdict, b.Verdict) != a.Verdict {
+func worseResult(a, b result.Result) result.Result {
+	if result.Worse(a.Verdict, b.Verdict) != a.Verdict {
 		return b
 	}
 	if b.Failure == nil {
@@ -115,47 +114,6 @@ func Described(parts []Part) candidate.Description {
 		d.Capabilities = []spec.Capability{}
 	}
 	return d
-}
-
-// Undecided returns the report of a cluster on which no check could run. Every selected check is unknown, with the given reason.
-func Undecided(declarations []check.Declaration, reason string) *Report {
-	return UndecidedOn(func(yield func(*check.Declaration, string) bool) {
-		for _, d := range check.Plan(declarations).Selected() {
-			if !yield(&d, "") {
-				return
-			}
-		}
-	}, true, reason)
-}
-
-// UndecidedOn is like Undecided, but takes each check with the Service CIDR that it would have run on, which is part of its JUnit name. If knownCIDR
-// is false, a check that would have used the cluster's CIDR gets a single result without a CIDR.
-func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, reason string) *Report {
-	var results []check.Result
-	for d, cidr := range checks {
-		if fixed, _ := d.Ranges(); !fixed && !knownCIDR {
-			cidr = ""
-			if len(results) > 0 && results[len(results)-1].Check == d.Name {
-				continue
-			}
-		}
-		results = append(results, check.Result{
-			Suite: d.Suite, Check: d.Name, Title: d.Title, Requirements: d.Requirements, Verdict: check.Unknown, Reason: reason,
-			ServiceCIDR: cidr, TimeoutSeconds: d.Timeout.Seconds(), Location: d.Location,
-		})
-		if reason == check.Interrupted {
-			markInterrupted(&results[len(results)-1])
-		}
-	}
-	return Build(Run{Planned: len(results), Interrupted: reason == check.Interrupted}, results)
-}
-
-// markInterrupted gives the outcomes of an inconclusive result the reason that the run was interrupted.
-func markInterrupted(r *check.Result) {
-	r.Outcomes = r.Recorded()
-	for i := range r.Outcomes {
-		r.Outcomes[i].Reason = verdict.Interrupted
-	}
 }
 
 // mergePrograms adds the process counts and CPU times in the second list to those in the first list, matching programs by name.

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
-func verdictsByCheckName(r *Report) map[string]check.Verdict {
-	all := map[string]check.Verdict{}
+func verdictsByCheckName(r *Report) map[string]result.Verdict {
+	all := map[string]result.Verdict{}
 	for _, c := range r.Checks {
 		all[c.DisplayName()] = c.Verdict
 	}
@@ -22,22 +22,22 @@ func verdictsByCheckName(r *Report) map[string]check.Verdict {
 
 func TestMergeNamesTheRangeOfEachClusterAndWeighsVerdicts(t *testing.T) {
 	a, b, c := spec.AllocUnique, spec.AllocUpperBandFirst, spec.AllocDynamicInRange
-	ranged := result(b, "y", check.Conformant)
+	ranged := resultOf(b, "y", result.Conformant)
 	ranged.ServiceCIDR = "10.96.0.0/24"
 	single := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Capabilities: []spec.Capability{spec.SingleStack}}
 	dual := candidate.Description{Implementation: "kubernetes", Capabilities: []spec.Capability{spec.DualStack}}
 	first := Build(Run{Planned: 3, Candidate: single},
-		[]check.Result{result(a, "x", check.Conformant), ranged, result(c, "z", check.NotApplicable)})
-	ranged.ServiceCIDR, ranged.Verdict, ranged.Reason = "10.96.0.0/20", check.Unknown, "because"
+		[]result.Result{resultOf(a, "x", result.Conformant), ranged, resultOf(c, "z", result.NotApplicable)})
+	ranged.ServiceCIDR, ranged.Verdict, ranged.Reason = "10.96.0.0/20", result.Unknown, "because"
 	second := Build(Run{Planned: 4, Interrupted: true, Candidate: dual},
-		[]check.Result{result(a, "x", check.NonConformant), ranged, result(c, "z", check.Conformant)})
+		[]result.Result{resultOf(a, "x", result.NonConformant), ranged, resultOf(c, "z", result.Conformant)})
 
 	r := Merge(Run{Candidate: candidate.Description{Tier: "kind"}, Started: time.Now()}, []Part{{"10.96.0.0/24", first}, {"10.96.0.0/20", second}})
 
-	want := map[string]check.Verdict{
-		string(a) + ": x [10.96.0.0/24]": check.Conformant, string(a) + ": x [10.96.0.0/20]": check.NonConformant,
-		string(b) + ": y [10.96.0.0/24]": check.Conformant, string(b) + ": y [10.96.0.0/20]": check.Unknown,
-		string(c) + ": z [10.96.0.0/24]": check.NotApplicable, string(c) + ": z [10.96.0.0/20]": check.Conformant,
+	want := map[string]result.Verdict{
+		string(a) + ": x [10.96.0.0/24]": result.Conformant, string(a) + ": x [10.96.0.0/20]": result.NonConformant,
+		string(b) + ": y [10.96.0.0/24]": result.Conformant, string(b) + ": y [10.96.0.0/20]": result.Unknown,
+		string(c) + ": z [10.96.0.0/24]": result.NotApplicable, string(c) + ": z [10.96.0.0/20]": result.Conformant,
 	}
 	got := verdictsByCheckName(r)
 	if len(got) != len(r.Checks) || len(got) != len(want) {
@@ -48,11 +48,11 @@ func TestMergeNamesTheRangeOfEachClusterAndWeighsVerdicts(t *testing.T) {
 			t.Errorf("%s is %q, want %q", name, got[name], v)
 		}
 	}
-	byID := map[spec.ID]check.Verdict{}
+	byID := map[spec.ID]result.Verdict{}
 	for _, v := range r.Requirements {
 		byID[v.ID] = v.Verdict
 	}
-	if byID[a] != check.NonConformant || byID[b] != check.Unknown || byID[c] != check.Conformant {
+	if byID[a] != result.NonConformant || byID[b] != result.Unknown || byID[c] != result.Conformant {
 		t.Errorf("requirements %v", byID)
 	}
 	if r.Candidate.Tier != "kind" || r.Candidate.Version != "v1.37.1" || len(r.Candidate.Capabilities) != 2 {
@@ -65,9 +65,9 @@ func TestMergeNamesTheRangeOfEachClusterAndWeighsVerdicts(t *testing.T) {
 
 func TestMergeGivesTheReasonOfTheClusterThatCarriesTraffic(t *testing.T) {
 	untested := func(reason string, capabilities ...spec.Capability) *Report {
-		r := result(spec.ProxyEveryWay, "x", check.NotJudged)
+		r := resultOf(spec.ProxyEveryWay, "x", result.NotJudged)
 		r.Reason = reason
-		return Build(Run{Planned: 1, Candidate: candidate.Description{Capabilities: capabilities}}, []check.Result{r})
+		return Build(Run{Planned: 1, Candidate: candidate.Description{Capabilities: capabilities}}, []result.Result{r})
 	}
 	r := Merge(Run{}, []Part{{"10.96.0.0/24", untested("no data plane")}, {"10.96.0.0/16", untested("slow", spec.DataPlane)}})
 	if len(r.Checks) != 1 || r.Checks[0].Reason != "slow" || r.NotRun != 0 {
@@ -76,26 +76,26 @@ func TestMergeGivesTheReasonOfTheClusterThatCarriesTraffic(t *testing.T) {
 }
 
 func TestMergeOfOnePartChangesNoName(t *testing.T) {
-	one := Build(Run{Planned: 1}, []check.Result{result(spec.AllocUnique, "x", check.Conformant)})
+	one := Build(Run{Planned: 1}, []result.Result{resultOf(spec.AllocUnique, "x", result.Conformant)})
 	r := Merge(Run{}, []Part{{"10.96.0.0/24", one}})
-	if got := verdictsByCheckName(r); got[string(spec.AllocUnique)+": x"] != check.Conformant {
+	if got := verdictsByCheckName(r); got[string(spec.AllocUnique)+": x"] != result.Conformant {
 		t.Errorf("results %v", got)
 	}
 }
 
 func TestMergeKeepsOneResultOfAFixedRange(t *testing.T) {
-	of := func(v check.Verdict) *Report {
-		r := result(spec.AllocUnique, "x", v)
+	of := func(v result.Verdict) *Report {
+		r := resultOf(spec.AllocUnique, "x", v)
 		r.ServiceCIDR = "10.96.0.0/28"
-		return Build(Run{Planned: 1}, []check.Result{r})
+		return Build(Run{Planned: 1}, []result.Result{r})
 	}
-	other := of(check.NotApplicable)
+	other := of(result.NotApplicable)
 	for _, order := range [][]Part{
-		{{"10.96.0.0/24", of(check.NotApplicable)}, {"10.97.0.0/24", of(check.Conformant)}, {"10.96.0.0/20", other}},
-		{{"10.97.0.0/24", of(check.Conformant)}, {"10.96.0.0/24", of(check.NotApplicable)}, {"10.96.0.0/20", other}},
+		{{"10.96.0.0/24", of(result.NotApplicable)}, {"10.97.0.0/24", of(result.Conformant)}, {"10.96.0.0/20", other}},
+		{{"10.97.0.0/24", of(result.Conformant)}, {"10.96.0.0/24", of(result.NotApplicable)}, {"10.96.0.0/20", other}},
 	} {
 		r := Merge(Run{}, order)
-		if len(r.Checks) != 1 || r.Checks[0].Verdict != check.Conformant || r.NotRun != 0 {
+		if len(r.Checks) != 1 || r.Checks[0].Verdict != result.Conformant || r.NotRun != 0 {
 			t.Errorf("checks %+v, %d not run", r.Checks, r.NotRun)
 		}
 	}
@@ -104,21 +104,20 @@ func TestMergeKeepsOneResultOfAFixedRange(t *testing.T) {
 // A known deviation that occurs on only one Service CIDR covers that failure, and is not an unexpected pass on the other.
 func TestMergeHoldsExpectationsAgainstAllClusters(t *testing.T) {
 	known := Expectations{Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "r"}}}
-	part := func(cidr string, v check.Verdict) Part {
-		return Part{cidr, Build(Run{Planned: 1, Expectations: known}, []check.Result{result(spec.AllocUnique, "x", v)})}
+	part := func(cidr string, v result.Verdict) Part {
+		return Part{cidr, Build(Run{Planned: 1, Expectations: known}, []result.Result{resultOf(spec.AllocUnique, "x", v)})}
 	}
-	r := Merge(Run{Expectations: known}, []Part{part("10.96.0.0/24", check.Conformant), part("10.96.0.0/20", check.NonConformant)})
+	r := Merge(Run{Expectations: known}, []Part{part("10.96.0.0/24", result.Conformant), part("10.96.0.0/20", result.NonConformant)})
 	if r.ExitCode() != ExitConformant || len(r.UnexpectedPasses) != 0 {
 		t.Errorf("exit code %d, unexpected passes %v", r.ExitCode(), r.UnexpectedPasses)
 	}
 }
 
-func TestUndecidedIsUnknownForWhatWasSelected(t *testing.T) {
-	r := Undecided([]check.Declaration{
-		{Suite: "allocation", Name: "alloc-unique: x", Requirements: []spec.ID{spec.AllocUnique}, Runs: 1, Timeout: time.Minute},
-		{Suite: "allocation", Name: "alloc-unique: y", Requirements: []spec.ID{spec.AllocUnique}},
-	}, "no cluster")
-	if len(r.Checks) != 1 || r.Checks[0].Verdict != check.Unknown || r.Checks[0].Reason != "no cluster" || r.ExitCode() != ExitUnknown {
+func TestAClusterThatDidNotStartGivesAValidReport(t *testing.T) {
+	unknown := resultOf(spec.AllocUnique, "x", result.Unknown)
+	unknown.Reason = "no cluster"
+	r := Build(Run{Planned: 1}, []result.Result{unknown})
+	if len(r.Checks) != 1 || r.Checks[0].Verdict != result.Unknown || r.Checks[0].Reason != "no cluster" || r.ExitCode() != ExitUnknown {
 		t.Errorf("got %+v, exit code %d", r.Checks, r.ExitCode())
 	}
 	raw, err := os.ReadFile("../../docs/report.schema.json")
@@ -140,7 +139,7 @@ func TestReadReturnsWhatFinishWrote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wrote := Build(Run{Planned: 2, Seed: 7}, []check.Result{result(spec.AllocUnique, "x", check.NonConformant), result(spec.AllocUnique, "y", check.Unknown)})
+	wrote := Build(Run{Planned: 2, Seed: 7}, []result.Result{resultOf(spec.AllocUnique, "x", result.NonConformant), resultOf(spec.AllocUnique, "y", result.Unknown)})
 	if _, err := folder.Finish(wrote); err != nil {
 		t.Fatal(err)
 	}

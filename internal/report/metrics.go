@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // consistencyBuckets are the upper bounds of the histogram of times to consistency, in seconds.
@@ -50,7 +50,7 @@ func (r *Report) Metrics() ([]byte, error) {
 			continue
 		}
 		met := 0.0
-		if v.Verdict == check.Conformant || v.KnownDeviation {
+		if v.Verdict == result.Conformant || v.KnownDeviation {
 			met = 1
 		}
 		m.writeSample("conformance_requirement_met", met, "requirement", string(v.ID), "level", string(v.Level), "verdict", v.Words())

@@ -4,19 +4,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // This test checks the values, and the escaping of labels. `.ci/run readers` checks that the text is valid OpenMetrics.
 func TestMetricsCountVerdictsAndTimes(t *testing.T) {
 	must := requirement(t, spec.Must)
-	slow := result(must, "a", check.Conformant)
+	slow := resultOf(must, "a", result.Conformant)
 	slow.Suite = string(spec.Proxy)
-	slow.Convergence = []check.Convergence{{What: "x", Seconds: 0.1}, {What: "y", Seconds: 0.3}, {What: "z", Seconds: 90}}
-	other := result(must, "b", check.NonConformant)
-	other.Convergence = []check.Convergence{{What: "an address", Seconds: 5}} // ignored, because it is not in the proxy suite
-	r := Build(Run{Planned: 2}, []check.Result{slow, other})
+	slow.Convergence = []result.Convergence{{What: "x", Seconds: 0.1}, {What: "y", Seconds: 0.3}, {What: "z", Seconds: 90}}
+	other := resultOf(must, "b", result.NonConformant)
+	other.Convergence = []result.Convergence{{What: "an address", Seconds: 5}} // ignored, because it is not in the proxy suite
+	r := Build(Run{Planned: 2}, []result.Result{slow, other})
 	r.Candidate.Implementation = "a\"b\\c\nd"
 	r.Submitter = &Submitter{Project: "p", Version: "v1", Variant: "dsr"}
 	data, err := r.Metrics()

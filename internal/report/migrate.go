@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -82,14 +82,14 @@ func (r *Report) migrate() {
 		if r.Revision >= 4 {
 			continue
 		}
-		if worst := c.onMusts(func(id spec.ID) bool { return must[id] }); worst == check.NonConformant || worst == check.Unknown {
+		if worst := c.onMusts(func(id spec.ID) bool { return must[id] }); worst == result.NonConformant || worst == result.Unknown {
 			c.Effect = worst
 		}
-		if slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt }) {
+		if slices.ContainsFunc(c.Evidence, func(e result.Evidence) bool { return e.Name == result.EarlierAttempt }) {
 			c.Attempts = append(c.Attempts, verdict.Attempt{State: verdict.Inconclusive})
 		}
-		if c.Failure == nil && c.Reason == check.Interrupted {
-			markInterrupted(&c.Result)
+		if c.Failure == nil && c.Reason == result.Interrupted {
+			c.MarkInterrupted()
 		}
 	}
 	if r.StoredExitCode == nil && r.Interrupted && r.ExitCode() == ExitConformant {

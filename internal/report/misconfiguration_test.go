@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -25,8 +25,8 @@ func TestASettingIsNamedOnlyForTheFailuresThatItExplains(t *testing.T) {
 		"nodes, folded":       {id, []verdict.Case{{Facts: pod, Similar: []bug.Facts{node}}}, false},
 		"another requirement": {spec.ProxyInternalLocalDrops, []verdict.Case{{Facts: pod}}, false},
 	} {
-		failed := result(c.id, "a", check.NonConformant).WithOutcomes([]check.Outcome{{Requirement: c.id, State: verdict.Violated, Evidence: "e", Observations: c.cases}})
-		r := Build(run, []check.Result{failed})
+		failed := resultOf(c.id, "a", result.NonConformant).WithOutcomes([]result.Outcome{{Requirement: c.id, State: verdict.Violated, Evidence: "e", Observations: c.cases}})
+		r := Build(run, []result.Result{failed})
 		var text strings.Builder
 		r.WriteFailures(&text, Palette{}, nil)
 		if !strings.Contains(text.String(), "FAILED  "+string(c.id)) || strings.Contains(text.String(), "no clusterCIDR") != c.named {

@@ -3,8 +3,8 @@ package report
 import (
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // NotApplying groups the requirements of a profile that are not applicable for the same reason.
@@ -31,7 +31,7 @@ func (r *Report) WhyNotApplicable() (all []NotApplying) {
 	for _, p := range r.Profiles {
 		var ids []spec.ID
 		for _, v := range notApplicable {
-			if v.Profile == p.Profile && p.Verdict != check.NotJudged {
+			if v.Profile == p.Profile && p.Verdict != result.NotJudged {
 				ids = append(ids, v.ID)
 			}
 		}
@@ -44,7 +44,7 @@ func (r *Report) WhyNotApplicable() (all []NotApplying) {
 
 func (r *Report) whyNotApplicable(id spec.ID) string {
 	for _, c := range r.checksOf(id) {
-		if c.Verdict == check.NotApplicable {
+		if c.Verdict == result.NotApplicable {
 			return c.Reason
 		}
 	}
@@ -52,5 +52,5 @@ func (r *Report) whyNotApplicable(id spec.ID) string {
 }
 
 func (r *Report) notApplicableRequirements() []RequirementVerdict {
-	return slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NotApplicable })
+	return slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != result.NotApplicable })
 }

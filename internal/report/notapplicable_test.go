@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
-func notApplicableResult(id spec.ID, name, why string) check.Result {
-	r := result(id, name, check.NotApplicable)
+func notApplicableResult(id spec.ID, name, why string) result.Result {
+	r := resultOf(id, name, result.NotApplicable)
 	r.Reason = why
 	return r
 }
@@ -19,9 +19,9 @@ func notApplicableResult(id spec.ID, name, why string) check.Result {
 // If Service DNS is claimed without headless Services, the report must state how many requirements that leaves out.
 func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testing.T) {
 	const why = "it uses HeadlessService, which is not claimed or declared"
-	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 5, Selection: &Selection{}}, []check.Result{
-		result(spec.ProxyDNSClusterIP, "a", check.Conformant), notApplicableResult(spec.ProxyDNSHeadless, "b", why), notApplicableResult(spec.ProxyDNSHeadlessReverse, "c", why),
-		result(spec.AllocUnique, "d", check.Conformant), notApplicableResult(spec.AllocNodePortRandom, "e", "feature NodePort is not claimed"),
+	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 5, Selection: &Selection{}}, []result.Result{
+		resultOf(spec.ProxyDNSClusterIP, "a", result.Conformant), notApplicableResult(spec.ProxyDNSHeadless, "b", why), notApplicableResult(spec.ProxyDNSHeadlessReverse, "c", why),
+		resultOf(spec.AllocUnique, "d", result.Conformant), notApplicableResult(spec.AllocNodePortRandom, "e", "feature NodePort is not claimed"),
 	})
 	faces := renderAllFormats(t, r)
 	for name, wants := range map[string][]string{

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Partial reports whether something applicable was left out or could not be tested, so that "conformant" would overstate the
@@ -14,7 +14,7 @@ import (
 func (r *Report) Partial() bool {
 	return r.Selection != nil && r.Selection.Partial() || r.caveat != "" || r.Verdict == InPart || len(r.UntestedClaims()) > 0 ||
 		slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool {
-			return v.Level == spec.Must && v.Verdict == check.NotJudged && !v.OutOfScope
+			return v.Level == spec.Must && v.Verdict == result.NotJudged && !v.OutOfScope
 		})
 }
 
@@ -30,7 +30,7 @@ func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[s
 	}
 	for _, d := range left {
 		dispensable := s.Quick && r.coveredByOtherChecks(&d[0])
-		if !dispensable && (len(s.ClaimedSuites) == 0 || slices.Contains(s.ClaimedSuites, d[0].Suite)) {
+		if !dispensable && !d[0].Exploring && (len(s.ClaimedSuites) == 0 || slices.Contains(s.ClaimedSuites, d[0].Suite)) {
 			r.Missing = append(r.Missing, d[0].Requirements...)
 		}
 	}
@@ -70,7 +70,7 @@ func (r *Report) verdictsWithoutResults() (all []RequirementVerdict) {
 	listed := r.ByID()
 	for _, id := range r.missingRequirements(r.catalogue()) {
 		if q := r.catalogue().Get(id); listed[id].ID == "" {
-			all = append(all, RequirementVerdict{ID: id, Level: q.Level, Profile: q.Profile, Verdict: check.NotJudged})
+			all = append(all, RequirementVerdict{ID: id, Level: q.Level, Profile: q.Profile, Verdict: result.NotJudged})
 		}
 	}
 	return all
@@ -88,7 +88,7 @@ type Unjudged struct {
 // NotJudged returns the applicable requirements that were not tested, sorted by ID. It omits those that were not selected.
 func (r *Report) NotJudged() (all []Unjudged) {
 	for _, v := range r.Requirements {
-		if v.Verdict != check.NotJudged {
+		if v.Verdict != result.NotJudged {
 			continue
 		}
 		u := Unjudged{ID: v.ID, OutOfScope: v.OutOfScope}
@@ -97,12 +97,12 @@ func (r *Report) NotJudged() (all []Unjudged) {
 				u.Why, u.By = "its check stopped earlier at a known deviation: "+c.Check, ""
 			}
 			if c.OutOfScope != "" && !v.OutOfScope { // prefer the reason of a check that is in scope, if one was selected
-				if u.Why == "" && c.Verdict == check.NotJudged {
+				if u.Why == "" && c.Verdict == result.NotJudged {
 					u.Why, u.By = c.Reason, c.JudgedBy
 				}
 				continue
 			}
-			if c.Verdict == check.NotJudged {
+			if c.Verdict == result.NotJudged {
 				u.Why, u.By = c.Reason, c.JudgedBy
 				break
 			}
@@ -149,9 +149,9 @@ func remedySuffix(by string) string {
 // are part of the released API, so they are reworded here and not at their declaration.
 func remedyText(by string) string {
 	switch by {
-	case check.ByImplementation:
+	case result.ByImplementation:
 		return "a declaration in the --implementation file"
-	case check.ByFreeRange:
+	case result.ByFreeRange:
 		return "more free cluster IPs or node ports"
 	}
 	return visible(by)

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
-func notTestedResult(id spec.ID, name string) check.Result {
-	r := result(id, name, check.NotJudged)
+func notTestedResult(id spec.ID, name string) result.Result {
+	r := resultOf(id, name, result.NotJudged)
 	r.JudgedBy = "--slow"
 	return r
 }
@@ -19,32 +19,32 @@ func notTestedResult(id spec.ID, name string) check.Result {
 func TestWhatWasNotJudgedIsTold(t *testing.T) {
 	met, other := spec.AllocUnique, spec.AllocExhaustedRefused // both are MUSTs of profile core
 	for name, c := range map[string]struct {
-		results   []check.Result
+		results   []result.Result
 		selection *Selection
-		verdict   check.Verdict
-		profile   check.Verdict
+		verdict   result.Verdict
+		profile   result.Verdict
 		counts    Counts
 		line      string
 		code      int
 	}{
 		"a MUST": {
-			[]check.Result{result(met, "a", check.Conformant), notTestedResult(other, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
+			[]result.Result{resultOf(met, "a", result.Conformant), notTestedResult(other, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
 			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"one check of a MUST": {
-			[]check.Result{result(met, "a", check.Conformant), notTestedResult(met, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1},
+			[]result.Result{resultOf(met, "a", result.Conformant), notTestedResult(met, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1},
 			"conformant in part, 1 of 1 requirements tested", ExitConformant,
 		},
 		"a MUST that was not asked for": {
-			[]check.Result{result(met, "a", check.Conformant)}, &Selection{ClaimedSuites: []string{"invented"}, Focus: []string{"a"}, Unasked: []spec.ID{other}}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
+			[]result.Result{resultOf(met, "a", result.Conformant)}, &Selection{ClaimedSuites: []string{"invented"}, Focus: []string{"a"}, Unasked: []spec.ID{other}}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
 			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"all": {
-			[]check.Result{notTestedResult(met, "a")}, &Selection{}, check.NotJudged, check.NotJudged, Counts{NotJudged: 1},
+			[]result.Result{notTestedResult(met, "a")}, &Selection{}, result.NotJudged, result.NotJudged, Counts{NotJudged: 1},
 			"nothing was tested: no applicable check can run in this environment", ExitUnknown,
 		},
 		"beside what is not met": {
-			[]check.Result{result(met, "a", check.NonConformant), notTestedResult(other, "b")}, &Selection{}, check.NonConformant, check.NonConformant, Counts{NonConformant: 1, NotJudged: 1},
+			[]result.Result{resultOf(met, "a", result.NonConformant), notTestedResult(other, "b")}, &Selection{}, result.NonConformant, result.NonConformant, Counts{NonConformant: 1, NotJudged: 1},
 			"non-conformant", ExitNonConformant,
 		},
 	} {
@@ -80,7 +80,7 @@ func renderAllFormats(t *testing.T, r *Report) map[string]string {
 }
 
 func TestEveryFaceTellsWhatWouldDecide(t *testing.T) {
-	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant), notTestedResult(spec.AllocExhaustedRefused, "b")})
+	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 2}, []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant), notTestedResult(spec.AllocExhaustedRefused, "b")})
 	faces := renderAllFormats(t, r)
 	for name, want := range map[string]string{
 		"text": "not tested         needs --slow: alloc-exhausted-refused", "md": "## Not tested: 1", "junit": "not tested: because (needs --slow)",
@@ -96,10 +96,10 @@ func TestEveryFaceTellsWhatWouldDecide(t *testing.T) {
 }
 
 func TestAReportOfSchema1SaysThatItLacksUntestedRequirements(t *testing.T) {
-	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 1}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)})
+	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 1}, []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant)})
 	r.SchemaVersion, r.Revision = 1, 0
 	r.migrate()
-	if r.Verdict != check.Conformant || !r.Partial() || !strings.Contains(r.Sentence(), "do not record untested") {
+	if r.Verdict != result.Conformant || !r.Partial() || !strings.Contains(r.Sentence(), "do not record untested") {
 		t.Errorf("it is %s: %s", r.Verdict, r.Sentence())
 	}
 }
@@ -107,21 +107,21 @@ func TestAReportOfSchema1SaysThatItLacksUntestedRequirements(t *testing.T) {
 // A check that stops at a known deviation leaves its remaining requirements untested, not unknown. Another check may still test them.
 func TestWhatAKnownDeviationHidIsNotUnknown(t *testing.T) {
 	known, other := spec.AllocHistoryExplained, spec.AllocUpdateFreesWhenStored
-	hidden := result(known, "history", check.NonConformant)
+	hidden := resultOf(known, "history", result.NonConformant)
 	hidden.Requirements = []spec.ID{known, other}
-	hidden.Failure = &check.Failure{Violated: []spec.ID{known}, Undecided: []spec.ID{other}, Message: "m"}
+	hidden.Failure = &result.Failure{Violated: []spec.ID{known}, Undecided: []spec.ID{other}, Message: "m"}
 	run := Run{
 		Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}, Started: time.Date(2026, 11, 29, 0, 0, 0, 0, time.UTC), Selection: &Selection{},
 		Expectations: Expectations{Deviations: []Expectation{{Requirement: known, Reason: "it is known", Intermittent: true}}},
 	}
 	for _, c := range []struct {
-		results []check.Result
-		want    check.Verdict
+		results []result.Result
+		want    result.Verdict
 		why     string
 	}{
-		{[]check.Result{hidden, result(other, "own", check.Conformant)}, check.Conformant, ""},
-		{[]check.Result{hidden}, check.NotJudged, "its check stopped earlier at a known deviation: " + hidden.Check},
-		{[]check.Result{hidden, result(other, "own", check.Unknown)}, check.Unknown, ""},
+		{[]result.Result{hidden, resultOf(other, "own", result.Conformant)}, result.Conformant, ""},
+		{[]result.Result{hidden}, result.NotJudged, "its check stopped earlier at a known deviation: " + hidden.Check},
+		{[]result.Result{hidden, resultOf(other, "own", result.Unknown)}, result.Unknown, ""},
 	} {
 		run.Planned = len(c.results)
 		r := Build(run, c.results)
@@ -151,8 +151,8 @@ func TestWhatAKnownDeviationHidIsNotUnknown(t *testing.T) {
 func TestAKnownDeviationIsTheReasonIfNoOtherCheckWasSelected(t *testing.T) {
 	id := spec.AllocUpdateFreesWhenStored
 	r := Report{
-		Requirements: []RequirementVerdict{{ID: id, Verdict: check.NotJudged}},
-		Checks:       []CheckVerdict{{Result: result(id, "history", check.NonConformant), KnownDeviation: &Expectation{}, OutOfScope: AfterKnownDeviation}},
+		Requirements: []RequirementVerdict{{ID: id, Verdict: result.NotJudged}},
+		Checks:       []CheckVerdict{{Result: resultOf(id, "history", result.NonConformant), KnownDeviation: &Expectation{}, OutOfScope: AfterKnownDeviation}},
 	}
 	if got, want := r.NotJudged()[0].Why, "its check stopped earlier at a known deviation: "+r.Checks[0].Check; got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -161,9 +161,9 @@ func TestAKnownDeviationIsTheReasonIfNoOtherCheckWasSelected(t *testing.T) {
 
 func TestAnExemptCheckGivesTheReasonOnlyIfNoOtherCheckDoes(t *testing.T) {
 	id := spec.AllocUpdateFreesWhenStored
-	r := Report{Requirements: []RequirementVerdict{{ID: id, Verdict: check.NotJudged}}}
+	r := Report{Requirements: []RequirementVerdict{{ID: id, Verdict: result.NotJudged}}}
 	for i, exemption := range []Exemption{ComponentControl, ""} {
-		c := CheckVerdict{Result: result(id, "history", check.NotJudged), OutOfScope: exemption}
+		c := CheckVerdict{Result: resultOf(id, "history", result.NotJudged), OutOfScope: exemption}
 		c.Reason, c.JudgedBy = []string{"exempt", "owed"}[i], []string{"--tier lab", "--disposable"}[i]
 		r.Checks = append(r.Checks, c)
 		if got := r.NotJudged()[0]; got.Why != c.Reason || got.By != c.JudgedBy {

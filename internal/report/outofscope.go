@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -50,7 +50,7 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch description := &r.Candidate; {
 	case description.Admission != nil && len(description.Admission.Restrictions) > 0 && r.hasReason(c, verdict.Restricted):
 		return Restricted
-	case c.Verdict != check.NotJudged:
+	case c.Verdict != result.NotJudged:
 	case slices.Contains(d.Needs, spec.SCTP) && description.Has(spec.DataPlane) && !description.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
 		return SCTPTraffic
 	case r.hasReason(c, verdict.NeedsLoadBalancer) && slices.Contains([]spec.ID{spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster}, c.Requirements[0]) && !description.Has(spec.KubeProxy):
@@ -76,10 +76,10 @@ func (r *Report) skipsOnlyOptionalFeatures(c *CheckVerdict) bool {
 		q := r.catalogue().Get(id)
 		return q != nil && (claim.Waives(q) || provisions && q.Feature == spec.FeatureLoadBalancer && claim.Implies(q))
 	}
-	if c.Verdict == check.NotJudged {
+	if c.Verdict == result.NotJudged {
 		return waived(c.Requirements[0])
 	}
-	return !slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged && !waived(id) })
+	return !slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == result.NotJudged && !waived(id) })
 }
 
 // coveredByOtherChecks reports whether check d is unnecessary: each claimed requirement that d only retests in more depth (d.Deepens) has fully passed or
@@ -92,7 +92,7 @@ func (r *Report) coveredByOtherChecks(d *catalogues.Check) bool {
 	}
 	undecided := func(id spec.ID) bool {
 		return !slices.ContainsFunc(r.checksOf(id), func(c *CheckVerdict) bool {
-			return slices.ContainsFunc(c.found().Recorded(), func(o check.Outcome) bool {
+			return slices.ContainsFunc(c.found().Recorded(), func(o result.Outcome) bool {
 				return o.Requirement == id && (o.State == verdict.Held || o.State == verdict.Violated)
 			})
 		})
@@ -107,7 +107,7 @@ func (r *Report) singleClusterExemption(c *CheckVerdict, d *catalogues.Check) Ex
 		return ""
 	case c.endedAtKnownDeviation() && c.KnownDeviation.Universal:
 		return AfterKnownDeviation
-	case c.Verdict != check.NotJudged:
+	case c.Verdict != result.NotJudged:
 		return ""
 	}
 	return cmp.Or(r.capabilityExemption(d), r.controlPlaneExemption(c, d), r.rangeExemption(c, d))
@@ -127,7 +127,7 @@ func (r *Report) controlPlaneExemption(c *CheckVerdict, d *catalogues.Check) Exe
 	if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
 		return ComponentControl
 	}
-	passedElsewhere := func(other CheckVerdict) bool { return other.Check == c.Check && other.Verdict == check.Conformant }
+	passedElsewhere := func(other CheckVerdict) bool { return other.Check == c.Check && other.Verdict == result.Conformant }
 	if r.hasReason(c, verdict.OtherServiceCIDR) && (slices.Contains(d.Needs, spec.ManageServiceCIDRs) || slices.ContainsFunc(r.Checks, passedElsewhere)) {
 		return OtherServiceCIDR
 	}
@@ -180,7 +180,7 @@ func (r *Report) clusterServiceCIDRs() (all []string) {
 }
 
 func (c *CheckVerdict) leftUntested() bool {
-	return slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged })
+	return slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == result.NotJudged })
 }
 
 // exemptChecks sets OutOfScope on the results that one ordinary cluster cannot test. The report stores that field, so readers need no check

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -59,7 +59,7 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		if got := r.Exemption(v, &c.check); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
-		if got := r.Exemption(&CheckVerdict{Result: withServiceCIDR(c.cidr, result(spec.AllocUnique, "a", check.NonConformant))}, &c.check); got != "" {
+		if got := r.Exemption(&CheckVerdict{Result: withServiceCIDR(c.cidr, resultOf(spec.AllocUnique, "a", result.NonConformant))}, &c.check); got != "" {
 			t.Errorf("%s: a failure is exempt: %s", name, got)
 		}
 	}
@@ -68,7 +68,7 @@ func TestWhatIsOutOfScope(t *testing.T) {
 func TestASlowCheckIsNoGapOnlyIfWhatItDeepensWasDecided(t *testing.T) {
 	const id, other = spec.AllocUnique, spec.AllocExhaustedRefused
 	with := func(state verdict.State) []CheckVerdict {
-		return []CheckVerdict{{Result: check.Result{Check: "another"}.WithOutcomes([]check.Outcome{{Requirement: id, State: state}})}}
+		return []CheckVerdict{{Result: result.Result{Check: "another"}.WithOutcomes([]result.Outcome{{Requirement: id, State: state}})}}
 	}
 	for name, c := range map[string]struct {
 		deepens   []spec.ID
@@ -91,7 +91,7 @@ func TestASlowCheckIsNoGapOnlyIfWhatItDeepensWasDecided(t *testing.T) {
 		"the open one unclaimed": {deepens: []spec.ID{id, spec.ProxyUDPForwarded}, others: with(verdict.Held), selection: Selection{Profiles: []spec.Profile{spec.ProfileCore}}, want: MoreDepth},
 	} {
 		r := &Report{Revision: 4, Candidate: plainCluster(), Selection: &c.selection, Checks: c.others}
-		slow := &CheckVerdict{Result: check.Result{Check: "slow"}.WithOutcomes([]check.Outcome{{Requirement: id, State: verdict.LeftOut, Reason: cmp.Or(c.reason, verdict.NeedsSlow)}})}
+		slow := &CheckVerdict{Result: result.Result{Check: "slow"}.WithOutcomes([]result.Outcome{{Requirement: id, State: verdict.LeftOut, Reason: cmp.Or(c.reason, verdict.NeedsSlow)}})}
 		if got := r.Exemption(slow, &catalogues.Check{Deepens: c.deepens}); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
@@ -113,7 +113,7 @@ func firstMustOfProfile(p spec.Profile) spec.ID {
 	return all[slices.IndexFunc(all, func(q spec.Requirement) bool { return q.Profile == p && q.Level == spec.Must })].ID
 }
 
-func profileVerdict(r *Report, name spec.Profile) check.Verdict {
+func profileVerdict(r *Report, name spec.Profile) result.Verdict {
 	for _, p := range r.Profiles {
 		if p.Profile == name {
 			return p.Verdict
@@ -123,25 +123,25 @@ func profileVerdict(r *Report, name spec.Profile) check.Verdict {
 }
 
 func TestOneClusterCompletesDistribution(t *testing.T) {
-	var passed []check.Result
+	var passed []result.Result
 	for _, b := range sixbehaviors.All() {
 		for _, id := range b.DefinedBy {
-			passed = append(passed, result(id, "defining", check.Conformant))
+			passed = append(passed, resultOf(id, "defining", result.Conformant))
 		}
 	}
 	for _, p := range spec.ProfileDistribution.Parts() {
-		passed = append(passed, result(firstMustOfProfile(p), "a", check.Conformant))
+		passed = append(passed, resultOf(firstMustOfProfile(p), "a", result.Conformant))
 	}
 	exempt := notTestedResult(spec.AllocRecordSurvivesRestart, "restart")
 	failed := exempt
-	failed.Verdict, failed.Reason, failed.Failure = check.NonConformant, "", &check.Failure{Message: "m"}
+	failed.Verdict, failed.Reason, failed.Failure = result.NonConformant, "", &result.Failure{Message: "m"}
 	for name, c := range map[string]struct {
-		results []check.Result
-		want    check.Verdict
+		results []result.Result
+		want    result.Verdict
 	}{
-		"all that one cluster can show":     {append(slices.Clone(passed), exempt), check.Conformant},
+		"all that one cluster can show":     {append(slices.Clone(passed), exempt), result.Conformant},
 		"another check could have shown it": {append(slices.Clone(passed), exempt, notTestedResult(exempt.Requirements[0], "b")), InPart},
-		"the exempt check ran and failed":   {append(slices.Clone(passed), failed), check.NonConformant},
+		"the exempt check ran and failed":   {append(slices.Clone(passed), failed), result.NonConformant},
 		"a part is missing":                 {passed[:len(passed)-1], InPart},
 		"a behavior is undecided":           {passed[1:], InPart},
 	} {
@@ -166,16 +166,16 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 }
 
 func TestAProfileIsNotConformantIfItsSubjectNeverRan(t *testing.T) {
-	results := []check.Result{result(spec.AllocUnique, "a", check.Conformant), result(spec.ProxyIPVSExits, "a", check.Conformant)}
+	results := []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.ProxyIPVSExits, "a", result.Conformant)}
 	r := Build(Run{Candidate: plainCluster(), Selection: &Selection{}}, results)
-	if got := profileVerdict(r, spec.ProfileIPVS); got != check.NotJudged || r.Verdict != check.Conformant || !strings.Contains(r.Overview().Scope, "except kube-proxy-ipvs") {
+	if got := profileVerdict(r, spec.ProfileIPVS); got != result.NotJudged || r.Verdict != result.Conformant || !strings.Contains(r.Overview().Scope, "except kube-proxy-ipvs") {
 		t.Errorf("without IPVS the profile is %s, the run %s, the scope %q", got, r.Verdict, r.Overview().Scope)
 	}
 	r = Build(Run{Candidate: plainCluster(), Selection: &Selection{Profiles: []spec.Profile{spec.ProfileCore, spec.ProfileIPVS}}}, results)
 	if r.Verdict != InPart || !slices.Equal(r.UntestedClaims(), []spec.Profile{spec.ProfileIPVS}) {
 		t.Errorf("claimed by name: %s, untested claims %v", r.Verdict, r.UntestedClaims())
 	}
-	if got := profileVerdict(Build(Run{Candidate: plainCluster(spec.IPVS)}, results), spec.ProfileIPVS); got != check.Conformant {
+	if got := profileVerdict(Build(Run{Candidate: plainCluster(spec.IPVS)}, results), spec.ProfileIPVS); got != result.Conformant {
 		t.Errorf("with IPVS the profile is %s", got)
 	}
 }

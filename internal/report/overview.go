@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Overview is the headline information that every output format starts with. Its text is safe to print.
@@ -22,7 +22,7 @@ type Overview struct {
 	Scope, ShortScope string
 	// Core reports whether the scope includes the whole core profile of its suites.
 	Core    bool
-	Verdict check.Verdict
+	Verdict result.Verdict
 	// Musts counts the MUST requirements, which decide the verdict.
 	Musts Counts
 	// Catalogue is the catalogue version. Counts are comparable only within one version.
@@ -142,7 +142,7 @@ func (r *Report) describeScope() (full, short string, core bool) {
 	}
 	var untested []string
 	for _, p := range r.Profiles {
-		if p.Verdict == check.NotJudged && !s.Partial() {
+		if p.Verdict == result.NotJudged && !s.Partial() {
 			untested = append(untested, string(p.Profile))
 		}
 	}

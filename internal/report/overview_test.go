@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestABadgeNamesItsSubjectAndScope(t *testing.T) {
-	green := badgeColorByVerdict[check.Conformant]
+	green := badgeColorByVerdict[result.Conformant]
 	for _, c := range []struct {
 		tier     string
 		features []string
@@ -25,7 +25,7 @@ func TestABadgeNamesItsSubjectAndScope(t *testing.T) {
 		r := Build(Run{
 			Candidate: candidate.Description{Implementation: "my-proxy", Tier: c.tier}, Submitter: &Submitter{Project: "my-proxy", Version: "1.0"},
 			Selection: &Selection{ClaimedSuites: []string{"proxy"}, Features: c.features},
-		}, []check.Result{result(spec.ProxySCTPForwarded, "a", check.Conformant)})
+		}, []result.Result{resultOf(spec.ProxySCTPForwarded, "a", result.Conformant)})
 		badge := string(r.Badge())
 		for _, want := range c.want {
 			if !strings.Contains(badge, want) || strings.Contains(badge, green) != (c.want[0] == green) {
@@ -40,38 +40,38 @@ func TestABadgeNamesItsSubjectAndScope(t *testing.T) {
 }
 
 func TestProfilesCountWhatIsNotApplicable(t *testing.T) {
-	r := Build(Run{}, []check.Result{result(spec.AllocUnique, "a", check.Conformant), result(spec.AllocUpperBandFirst, "b", check.NotApplicable)})
+	r := Build(Run{}, []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.AllocUpperBandFirst, "b", result.NotApplicable)})
 	if r.Profiles[0].Requirements.NotApplicable != 1 {
 		t.Errorf("profiles %+v", r.Profiles)
 	}
 }
 
 func TestACheckThatIsNoLongerTestedIsARegressionOnRequest(t *testing.T) {
-	a, b := result(spec.AllocUnique, "a", check.Conformant), result(spec.AllocUnique, "b", check.Conformant)
+	a, b := resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.AllocUnique, "b", result.Conformant)
 	b.ServiceCIDR = "10.96.0.0/24"
 	moved := b
 	moved.ServiceCIDR = "10.96.0.0/27"
-	old := Build(Run{}, []check.Result{a, b})
-	for _, results := range [][]check.Result{{a}, {a, moved}, {b, result(spec.AllocUnique, "a", check.NotJudged)}, {b, result(spec.AllocUnique, "a", check.NotApplicable)}} {
+	old := Build(Run{}, []result.Result{a, b})
+	for _, results := range [][]result.Result{{a}, {a, moved}, {b, resultOf(spec.AllocUnique, "a", result.NotJudged)}, {b, resultOf(spec.AllocUnique, "a", result.NotApplicable)}} {
 		now := Build(Run{}, results)
 		if changes := ChangesRequiringComplete(old, now); len(changes) != 1 || !Regressed(changes) || Regressed(Changes(old, now)) {
 			t.Errorf("%v: changes %v", results, changes)
 		}
 	}
-	if changes := ChangesRequiringComplete(Build(Run{}, []check.Result{a}), old); len(changes) > 0 {
+	if changes := ChangesRequiringComplete(Build(Run{}, []result.Result{a}), old); len(changes) > 0 {
 		t.Errorf("an added check: %v", changes)
 	}
 }
 
 func TestTerminalOutputRunsNoCommands(t *testing.T) {
 	const text = "::error::a\n ::error::b ##[error]c\x1b[2J"
-	var results []check.Result
-	for i, v := range []check.Verdict{check.NonConformant, check.Unknown, check.NotJudged, check.NotApplicable} {
-		x := result(spec.Default().Requirements[i].ID, text, v)
+	var results []result.Result
+	for i, v := range []result.Verdict{result.NonConformant, result.Unknown, result.NotJudged, result.NotApplicable} {
+		x := resultOf(spec.Default().Requirements[i].ID, text, v)
 		x.Reason, x.JudgedBy = text, text
 		results = append(results, x)
 	}
-	results[0].Failure = &check.Failure{Message: text, Location: text, Reproduce: []string{text}}
+	results[0].Failure = &result.Failure{Message: text, Location: text, Reproduce: []string{text}}
 	r := Build(Run{
 		Submitter: &Submitter{Project: text}, Selection: &Selection{ClaimedSuites: []string{text}},
 		Ended: []EndedProgram{{text, text, text}}, Residue: &candidate.Residue{Left: []string{text}},
@@ -92,7 +92,7 @@ func TestTerminalOutputRunsNoCommands(t *testing.T) {
 }
 
 func TestKnownDeviationsAreLoggedOnRequest(t *testing.T) {
-	c := &CheckVerdict{Result: result(spec.AllocUnique, "a", check.NonConformant), KnownDeviation: &Expectation{Reason: "why"}}
+	c := &CheckVerdict{Result: resultOf(spec.AllocUnique, "a", result.NonConformant), KnownDeviation: &Expectation{Reason: "why"}}
 	for _, show := range []bool{false, true} {
 		var out bytes.Buffer
 		(&Log{ShowKnownDeviations: show}).Write(&out, c)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // runHeader is the first line of the file of partial results, which a run writes as it goes. It describes the run.
@@ -49,9 +49,9 @@ func openPartial(path string) (*Report, error) {
 		SuiteVersion: header.SuiteVersion, Candidate: header.Candidate, Started: header.Started, Seed: header.Seed, Planned: header.Planned, Interrupted: true,
 		Expectations: header.Expectations, Selection: header.Selection, Submitter: header.Submitter, Parts: header.Parts, Ended: header.Ended, RequireComplete: header.RequireComplete,
 	}
-	var results []check.Result
+	var results []result.Result
 	for i, line := range lines[1:] {
-		var r check.Result
+		var r result.Result
 		if err := json.Unmarshal(line, &r); err != nil {
 			if i >= len(lines)-2 {
 				break

@@ -10,14 +10,14 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 var (
-	checkVerdicts = []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable}
-	runVerdicts   = append([]check.Verdict{"", InPart, AsExpected, Unlisted}, checkVerdicts...)
+	checkVerdicts = []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotJudged, result.NotApplicable}
+	runVerdicts   = append([]result.Verdict{"", InPart, AsExpected, Unlisted}, checkVerdicts...)
 )
 
 // catalogue returns the version of the requirement catalogue that the report was written with, or the current one if that version is unknown.
@@ -81,15 +81,15 @@ func (c *CheckVerdict) validateResult(catalogue *spec.Catalogue, suiteVersion st
 		return fmt.Errorf("lists more than %d requirements, features or cases, the limit", maxItemsPerCheck)
 	case !slices.Contains(checkVerdicts, c.Verdict):
 		return fmt.Errorf("has the invalid verdict %q", c.Verdict)
-	case (c.found().Verdict == check.NonConformant) != (c.Failure != nil):
+	case (c.found().Verdict == result.NonConformant) != (c.Failure != nil):
 		return fmt.Errorf("is %s, which does not follow from its failure field", c.Verdict)
 	case c.Failure != nil && c.Failure.Message == "":
 		return errors.New("failed without a message")
-	case slices.Contains([]check.Verdict{check.Unknown, check.NotJudged, check.NotApplicable}, c.Verdict) && c.Reason == "":
+	case slices.Contains([]result.Verdict{result.Unknown, result.NotJudged, result.NotApplicable}, c.Verdict) && c.Reason == "":
 		return fmt.Errorf("is %s without a reason", label(c.Verdict))
-	case c.Verdict == check.Conformant && c.Reason != "":
+	case c.Verdict == result.Conformant && c.Reason != "":
 		return fmt.Errorf("is conformant, but has a reason for not passing: %s", oneLine(c.Reason))
-	case c.KnownDeviation != nil && c.Verdict == check.Conformant:
+	case c.KnownDeviation != nil && c.Verdict == result.Conformant:
 		return errors.New("is both conformant and a known deviation")
 	case len(c.Outcomes) > 0 && !c.found().FollowsFromOutcomes():
 		return errors.New("has a verdict or failure that does not follow from its outcomes")
@@ -142,7 +142,7 @@ func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 
 func describeBlockedChecks(r *Report) (all []any) {
 	for _, c := range r.Checks {
-		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {
+		if c.Verdict == result.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {
 			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.Effect, c.BlockedBy, slices.Sorted(maps.Keys(c.Excused))})
 		}
 	}

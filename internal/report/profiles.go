@@ -3,15 +3,15 @@ package report
 import (
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // ProfileVerdict is the result of a run for one profile.
 type ProfileVerdict struct {
 	Profile spec.Profile `json:"profile"`
 	// Verdict is the worst verdict of its MUST requirements, ignoring known deviations. It is InPart if none failed but one is untested.
-	Verdict check.Verdict `json:"verdict"`
+	Verdict result.Verdict `json:"verdict"`
 	// Requirements counts the profile's requirements by verdict.
 	Requirements Counts `json:"requirements"`
 	// MustsNotJudged is the number of its applicable MUST requirements that were not tested.
@@ -51,7 +51,7 @@ func (r *Report) UntestedClaims() (all []spec.Profile) {
 		return nil
 	}
 	for _, p := range r.Profiles {
-		if p.Verdict == check.NotJudged && r.Selection.names(string(p.Profile)) {
+		if p.Verdict == result.NotJudged && r.Selection.names(string(p.Profile)) {
 			all = append(all, p.Profile)
 		}
 	}
@@ -62,7 +62,7 @@ func (r *Report) UntestedClaims() (all []spec.Profile) {
 	}
 	for _, whole := range r.Selection.Profiles {
 		for _, part := range whole.Parts() {
-			tested := slices.ContainsFunc(r.Profiles, func(p ProfileVerdict) bool { return p.Profile == part && p.Verdict != check.NotJudged })
+			tested := slices.ContainsFunc(r.Profiles, func(p ProfileVerdict) bool { return p.Profile == part && p.Verdict != result.NotJudged })
 			if !tested && !slices.Contains(all, part) {
 				all = append(all, part)
 			}

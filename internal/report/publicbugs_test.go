@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestThePageShowsTheClassOfAPublicBug(t *testing.T) {
@@ -20,7 +20,7 @@ func TestThePageShowsTheClassOfAPublicBug(t *testing.T) {
 		t.Fatal("no requirement has a single public bug of the class same-trigger")
 	}
 	id := requirements[i].ID
-	page, err := Build(Run{Planned: 1}, []check.Result{result(id, "a", check.NonConformant)}).HTML()
+	page, err := Build(Run{Planned: 1}, []result.Result{resultOf(id, "a", result.NonConformant)}).HTML()
 	if err != nil {
 		t.Fatal(err)
 	}

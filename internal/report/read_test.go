@@ -11,25 +11,26 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func sampleReport(t *testing.T) *Report {
 	t.Helper()
 	must := requirement(t, spec.Must)
-	conformant := result(spec.AllocUpperBandFirst, "a", check.Conformant)
-	conformant.Evidence = []check.Evidence{{Name: "addresses handed out", Value: "3", Addresses: &check.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: []int{40, 17, 3}}}}
-	red := result(must, "b", check.NonConformant)
-	red.Failure.Cases = []check.CaseSeen{{Clients: "pod a", To: []string{"10.96.0.7:80/TCP"}, Expected: "answered", Observed: "refused"}}
-	traffic := result(spec.ProxyServiceAdded, "c", check.Conformant)
-	traffic.Suite, traffic.Convergence = "proxy", []check.Convergence{{What: "the Service is created", Seconds: 0.3}}
+	conformant := resultOf(spec.AllocUpperBandFirst, "a", result.Conformant)
+	conformant.Evidence = []result.Evidence{{Name: "addresses handed out", Value: "3", Addresses: &result.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: []int{40, 17, 3}}}}
+	red := resultOf(must, "b", result.NonConformant)
+	red.Failure.Cases = []result.CaseSeen{{Clients: "pod a", To: []string{"10.96.0.7:80/TCP"}, Expected: "answered", Observed: "refused"}}
+	traffic := resultOf(spec.ProxyServiceAdded, "c", result.Conformant)
+	traffic.Suite, traffic.Convergence = "proxy", []result.Convergence{{What: "the Service is created", Seconds: 0.3}}
 	return Build(Run{
 		SuiteVersion: "devel", Started: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Duration: time.Minute, Seed: 7, Planned: 5,
 		Candidate: candidate.Description{Implementation: "example", Version: "v1.37.1", Tier: "lab", Capabilities: spec.Capabilities},
 		Selection: &Selection{Expectations: "published", Claimed: 5},
-	}, []check.Result{conformant, red, traffic, result(must, "d", check.Unknown), result(must, "e", check.NotApplicable)})
+	}, []result.Result{conformant, red, traffic, resultOf(must, "d", result.Unknown), resultOf(must, "e", result.NotApplicable)})
 }
 
 func TestAddressesContradictOnlyThePassOfTheirRequirement(t *testing.T) {
@@ -37,9 +38,9 @@ func TestAddressesContradictOnlyThePassOfTheirRequirement(t *testing.T) {
 		spec.AllocDynamicNotNetworkOrBroadcast: {40, 255, 3}, spec.AllocUnique: {40, 40, 3}, spec.AllocUpperBandFirst: {3, 40},
 	} {
 		for _, id := range []spec.ID{spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocUnique, spec.AllocUpperBandFirst, spec.AllocDNSAddressDynamic} {
-			passed := result(id, "a", check.Conformant)
-			passed.Evidence = []check.Evidence{{Addresses: &check.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: offsets}}}
-			if _, err := Decode(asJSON(Build(Run{}, []check.Result{passed}))); (err != nil) != (id == broken) {
+			passed := resultOf(id, "a", result.Conformant)
+			passed.Evidence = []result.Evidence{{Addresses: &result.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: offsets}}}
+			if _, err := Decode(asJSON(Build(Run{}, []result.Result{passed}))); (err != nil) != (id == broken) {
 				t.Errorf("a pass of %s with the offsets %v: error %v", id, offsets, err)
 			}
 		}
@@ -136,7 +137,7 @@ func TestOpenMakesAReportOfPartialResults(t *testing.T) {
 	if err := folder.Begin(&run); err != nil {
 		t.Fatal(err)
 	}
-	one, two := result(spec.AllocUnique, "x", check.Conformant), result(spec.AllocUnique, "y", check.Conformant)
+	one, two := resultOf(spec.AllocUnique, "x", result.Conformant), resultOf(spec.AllocUnique, "y", result.Conformant)
 	if err := folder.Add(&one); err != nil {
 		t.Fatal(err)
 	}
@@ -194,12 +195,12 @@ func TestFacesObeyNoTextOfTheCandidate(t *testing.T) {
 	r.Submitter = &Submitter{Organization: evil, Project: evil, Version: evil, URL: "javascript:alert(1)", Contact: []string{evil}}
 	for i := range r.Checks {
 		c := &r.Checks[i]
-		c.Evidence = append(c.Evidence, check.Evidence{Name: evil, Value: evil, Timeline: &check.Timeline{
-			Marks: []check.Mark{{What: evil}}, Lanes: []check.Lane{{Client: evil, To: evil, Segments: []check.Segment{{Answered: map[string]int{evil: 1}, Otherwise: map[string]int{evil: 1}}}}},
+		c.Evidence = append(c.Evidence, result.Evidence{Name: evil, Value: evil, Timeline: &timeline.Timeline{
+			Marks: []timeline.Mark{{What: evil}}, Lanes: []timeline.Lane{{Client: evil, To: evil, Segments: []timeline.Segment{{Answered: map[string]int{evil: 1}, Otherwise: map[string]int{evil: 1}}}}},
 		}})
 		if c.Failure != nil {
 			c.Failure.Message, c.Failure.Reproduce = evil, []string{evil}
-			c.Failure.Cases = []check.CaseSeen{{Clients: evil, To: []string{evil}, Expected: evil, Observed: evil}}
+			c.Failure.Cases = []result.CaseSeen{{Clients: evil, To: []string{evil}, Expected: evil, Observed: evil}}
 		}
 		if c.Reason != "" {
 			c.Reason = evil
@@ -227,16 +228,16 @@ func TestFacesObeyNoTextOfTheCandidate(t *testing.T) {
 
 func TestTheLargestReportFits(t *testing.T) {
 	effort.Sweep(t)
-	var results []check.Result
+	var results []result.Result
 	for i := range 2000 {
 		q := spec.Default().Requirements[i%len(spec.Default().Requirements)]
-		r := result(q.ID, fmt.Sprintf("does what is demanded, as number %d of the checks says in words of the usual length", i), check.Conformant)
+		r := resultOf(q.ID, fmt.Sprintf("does what is demanded, as number %d of the checks says in words of the usual length", i), result.Conformant)
 		r.Suite, r.Location = string(q.Area), "suites/proxy/affinity.go:141"
-		r.Evidence = []check.Evidence{{Name: "controls", Value: "6 times a client reached a pod (app-1) at its own address and nobody at a closed port"}}
+		r.Evidence = []result.Evidence{{Name: "controls", Value: "6 times a client reached a pod (app-1) at its own address and nobody at a closed port"}}
 		results = append(results, r)
 	}
 	for i := range 100 { // more timelines than a run of all suites has, each of the maximum size
-		results[20*i].Evidence = append(results[20*i].Evidence, check.Evidence{Name: "who answered whom", Value: "v", Timeline: largestTimeline()})
+		results[20*i].Evidence = append(results[20*i].Evidence, result.Evidence{Name: "who answered whom", Value: "v", Timeline: largestTimeline()})
 	}
 	r := Build(Run{Planned: 2000}, results)
 	page, err := r.HTML()
@@ -247,7 +248,7 @@ func TestTheLargestReportFits(t *testing.T) {
 		t.Errorf("%d timelines are drawn, or the page does not say that others are not", n)
 	}
 	for i := range results {
-		results[i] = result(results[i].Requirements[0], fmt.Sprint("fails ", i), check.NonConformant)
+		results[i] = resultOf(results[i].Requirements[0], fmt.Sprint("fails ", i), result.NonConformant)
 		results[i].Failure.Message = strings.Repeat("a long line | with * everything < in it\n", 100)
 	}
 	text, err := Build(Run{Planned: 2000}, results).Markdown()
@@ -260,10 +261,10 @@ func TestTheLargestReportFits(t *testing.T) {
 }
 
 func BenchmarkHTML(b *testing.B) {
-	var results []check.Result
+	var results []result.Result
 	for i := range 2000 {
 		q := spec.Default().Requirements[i%len(spec.Default().Requirements)]
-		results = append(results, result(q.ID, fmt.Sprint("does what is demanded ", i), check.Conformant))
+		results = append(results, resultOf(q.ID, fmt.Sprint("does what is demanded ", i), result.Conformant))
 	}
 	r := Build(Run{Planned: 2000}, results)
 	for b.Loop() {

@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // ignoredLocalPolicyResult is the result of a proxy that ignores internalTrafficPolicy, with pods named as on a cluster.
-func ignoredLocalPolicyResult(nodes ...string) check.Result {
+func ignoredLocalPolicyResult(nodes ...string) result.Result {
 	id := spec.ProxyInternalLocalNodeEndpoints
 	service := verdict.Service{Name: "app", Settings: []string{"10.96.0.40:80/TCP", "internalTrafficPolicy: Local"}}
 	var answers []verdict.Tally
@@ -22,7 +22,7 @@ func ignoredLocalPolicyResult(nodes ...string) check.Result {
 		service.Backends = append(service.Backends, verdict.Backend{Name: "backend-" + node + "-1", Node: node})
 		answers = append(answers, verdict.Tally{Result: "answered", Backend: "backend-" + node + "-1", Node: node, Count: 10})
 	}
-	o := check.Outcome{Requirement: id, State: verdict.Violated, Evidence: "a message", Context: &verdict.Context{Services: []verdict.Service{service}}}
+	o := result.Outcome{Requirement: id, State: verdict.Violated, Evidence: "a message", Context: &verdict.Context{Services: []verdict.Service{service}}}
 	for _, b := range service.Backends {
 		o.Observations = append(o.Observations, verdict.Case{
 			Step: "the Service is created", Waited: 30, Client: verdict.Place{Kind: verdict.FromPod, Name: b.Node + "-client-1", Node: b.Node},
@@ -30,8 +30,8 @@ func ignoredLocalPolicyResult(nodes ...string) check.Result {
 			Expected:    verdict.Observation{Text: "answered by " + b.Name}, Observed: verdict.Observation{Results: answers},
 		})
 	}
-	r := check.Result{Suite: "proxy", Check: string(id) + ": routes to local endpoints", Failure: &check.Failure{Message: o.Evidence}}
-	return r.WithOutcomes([]check.Outcome{o})
+	r := result.Result{Suite: "proxy", Check: string(id) + ": routes to local endpoints", Failure: &result.Failure{Message: o.Evidence}}
+	return r.WithOutcomes([]result.Outcome{o})
 }
 
 // UPDATE_GOLDEN=1 rewrites the files.
@@ -41,7 +41,7 @@ func TestFailuresWithTheNodeNamesOfRealClusters(t *testing.T) {
 		"eks":  {"ip-10-0-1-23.us-west-2.compute.internal", "ip-10-0-1-234.us-west-2.compute.internal"},
 		"gke":  {"gke-staging-default-pool-3f2a1b9c-x7k2", "gke-staging-default-pool-3f2a1b9c-9qwd"},
 	} {
-		r := Build(Run{}, []check.Result{ignoredLocalPolicyResult(nodes...)})
+		r := Build(Run{}, []result.Result{ignoredLocalPolicyResult(nodes...)})
 		stored := string(asJSON(r))
 		var out strings.Builder
 		r.WriteFailures(&out, Palette{}, nil)
@@ -59,7 +59,7 @@ func TestFailuresWithTheNodeNamesOfRealClusters(t *testing.T) {
 }
 
 func TestAReportSaysWhichProxyItTestedAndHowToTestItAgain(t *testing.T) {
-	onExtraServer := result(spec.AllocUnique, "a", check.Conformant)
+	onExtraServer := resultOf(spec.AllocUnique, "a", result.Conformant)
 	onExtraServer.ServiceCIDR = "fd00:10:96::/112"
 	for proxy, title := range map[string]string{"": "with a service proxy not identified as kube-proxy: ", "cilium": "with cilium: "} {
 		r := Build(Run{
@@ -68,7 +68,7 @@ func TestAReportSaysWhichProxyItTestedAndHowToTestItAgain(t *testing.T) {
 				Capabilities: []spec.Capability{spec.DataPlane}, Shared: &candidate.SharedRanges{ServiceCIDRs: "10.96.0.0/16"},
 			},
 			Selection: &Selection{RerunFlags: []string{"--tier", "kind", "--kind-setup", "helm install"}},
-		}, []check.Result{onExtraServer, ignoredLocalPolicyResult("a", "b")})
+		}, []result.Result{onExtraServer, ignoredLocalPolicyResult("a", "b")})
 		text, _ := r.Markdown()
 		for _, want := range []string{"# kubernetes v1.37.1 " + title, "traffic over IPv4 only", "conformance run --tier kind --kind-setup 'helm install' --focus "} {
 			if !strings.Contains(string(text), want) {
@@ -79,22 +79,22 @@ func TestAReportSaysWhichProxyItTestedAndHowToTestItAgain(t *testing.T) {
 }
 
 func TestEachRequirementOfACheckShowsItsOwnEvidence(t *testing.T) {
-	var outcomes []check.Outcome
+	var outcomes []result.Outcome
 	for _, id := range []spec.ID{spec.ProxyHairpin, spec.ProxyExternalLocalDrops} {
-		outcomes = append(outcomes, check.Outcome{Requirement: id, State: verdict.Violated, Evidence: string(id), Observations: []verdict.Case{{Subject: string(id)}}})
+		outcomes = append(outcomes, result.Outcome{Requirement: id, State: verdict.Violated, Evidence: string(id), Observations: []verdict.Case{{Subject: string(id)}}})
 	}
-	r := Build(Run{}, []check.Result{result(spec.ProxyHairpin, "a", check.NonConformant).WithOutcomes(outcomes)})
+	r := Build(Run{}, []result.Result{resultOf(spec.ProxyHairpin, "a", result.NonConformant).WithOutcomes(outcomes)})
 	for _, o := range outcomes {
-		if why := r.Why(o.Requirement, check.NonConformant); !strings.HasPrefix(why, o.Evidence) {
+		if why := r.Why(o.Requirement, result.NonConformant); !strings.HasPrefix(why, o.Evidence) {
 			t.Errorf("%s: %s", o.Requirement, why)
 		}
 	}
 }
 
 func TestEveryFailedMustIsPrintedInFull(t *testing.T) {
-	var results []check.Result
+	var results []result.Result
 	for _, b := range sixbehaviors.All() {
-		results = append(results, result(b.DefinedBy[0], "a", check.NonConformant))
+		results = append(results, resultOf(b.DefinedBy[0], "a", result.NonConformant))
 	}
 	r := Build(Run{}, results)
 	var out strings.Builder

@@ -12,10 +12,10 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -41,7 +41,7 @@ type Report struct {
 	// Submitter is who has the implementation judged.
 	Submitter *Submitter `json:"submitter,omitempty"`
 	// Verdict is the worst verdict over all MUST requirements, known deviations left aside, or one of InPart, AsExpected and Unlisted.
-	Verdict check.Verdict `json:"verdict"`
+	Verdict result.Verdict `json:"verdict"`
 	// StoredExitCode is the exit code of the run; see ExitCode.
 	StoredExitCode *int `json:"exitCode,omitempty"`
 	// RequireComplete says that the run may pass only if every selected MUST requirement was tested.
@@ -140,22 +140,22 @@ type Counts struct {
 	NotApplicable int `json:"notApplicable"`
 }
 
-func (c *Counts) add(v check.Verdict, known bool) {
+func (c *Counts) add(v result.Verdict, known bool) {
 	switch v {
-	case check.Conformant:
+	case result.Conformant:
 		c.Conformant++
-	case check.NonConformant:
+	case result.NonConformant:
 		c.NonConformant++
 		if known {
 			c.KnownDeviations++
 		}
-	case check.Blocked:
+	case result.Blocked:
 		c.Blocked++
-	case check.Unknown:
+	case result.Unknown:
 		c.Unknown++
-	case check.NotJudged:
+	case result.NotJudged:
 		c.NotJudged++
-	case check.NotApplicable:
+	case result.NotApplicable:
 		c.NotApplicable++
 	}
 }
@@ -168,13 +168,13 @@ func (c Counts) Binding() int { return c.Decided() + c.Blocked + c.Unknown + c.N
 
 // RequirementVerdict is the worst verdict of the checks of one requirement.
 type RequirementVerdict struct {
-	ID             spec.ID       `json:"id"`
-	Level          spec.Level    `json:"level"`
-	Basis          spec.Basis    `json:"basis,omitempty"`
-	Profile        spec.Profile  `json:"profile,omitempty"`
-	Verdict        check.Verdict `json:"verdict"`
-	KnownDeviation bool          `json:"knownDeviation,omitempty"`
-	Checks         int           `json:"checks"`
+	ID             spec.ID        `json:"id"`
+	Level          spec.Level     `json:"level"`
+	Basis          spec.Basis     `json:"basis,omitempty"`
+	Profile        spec.Profile   `json:"profile,omitempty"`
+	Verdict        result.Verdict `json:"verdict"`
+	KnownDeviation bool           `json:"knownDeviation,omitempty"`
+	Checks         int            `json:"checks"`
 	// NotJudged is how many of the checks could not be decided by this run. The requirement is judged if another one was.
 	NotJudged int `json:"notJudged,omitempty"`
 	// OutOfScope means that it was not tested, and that every check that could test it is out of scope.
@@ -187,7 +187,7 @@ type RequirementVerdict struct {
 
 // CheckVerdict is the result of a check with the expectation that covers it.
 type CheckVerdict struct {
-	check.Result
+	result.Result
 	// KnownDeviation is set when the check is non-conformant and a published expectation says so.
 	KnownDeviation *Expectation `json:"knownDeviation,omitempty"`
 	// Excused has the known deviation of each failed requirement that has one, if the check failed several.
@@ -199,7 +199,7 @@ type CheckVerdict struct {
 	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
 	BlockedBy map[spec.ID][]spec.ID `json:"blockedBy,omitempty"`
 	// Effect is NonConformant or Unknown if the check keeps the run from passing.
-	Effect check.Verdict `json:"effect,omitempty"`
+	Effect result.Verdict `json:"effect,omitempty"`
 	// Seed is set if the result comes from an earlier run, see MergeRuns.
 	Seed int64 `json:"seed,omitempty"`
 	// Traffic is set if the check needs nodes to send traffic.
@@ -230,17 +230,15 @@ type Run struct {
 }
 
 // Build makes the report of a run. The order of results does not matter.
-func Build(run Run, results []check.Result) *Report { return build(spec.Default(), run, results) }
+func Build(run Run, results []result.Result) *Report { return build(spec.Default(), run, results) }
 
-func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
+func build(catalogue *spec.Catalogue, run Run, results []result.Result) *Report {
 	r := &Report{
 		SchemaVersion: SchemaVersion, Revision: currentRevision, RequireComplete: run.RequireComplete, Outages: run.Outages, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: publications.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	r.Parts = countResults(run.Parts, len(results))
-	definitions := sync.OnceValue(func() map[string][]catalogues.Check {
-		return catalogues.CurrentChecks(check.Plan(check.Declarations()).Index())
-	})
+	definitions := sync.OnceValue(catalogues.CurrentChecks)
 	for _, result := range results {
 		traffic := slices.ContainsFunc(definitions()[result.Check], func(d catalogues.Check) bool { return slices.Contains(d.Needs, spec.DataPlane) })
 		r.Checks = append(r.Checks, CheckVerdict{Result: result, Traffic: traffic})
@@ -264,7 +262,7 @@ func sortChecks(checks []CheckVerdict) {
 func (r *Report) notMetBesides() (all []RequirementVerdict) {
 	for _, level := range []spec.Level{spec.Should, spec.May} {
 		for _, v := range r.Requirements {
-			if v.Level == level && v.Verdict == check.NonConformant && !v.KnownDeviation {
+			if v.Level == level && v.Verdict == result.NonConformant && !v.KnownDeviation {
 				all = append(all, v)
 			}
 		}
@@ -295,7 +293,7 @@ func (r *Report) ExitCode() int {
 func (r *Report) CutOff() int {
 	n := r.NotRun
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Verdict == check.Unknown && r.hasReason(c, verdict.Interrupted) {
+		if c := &r.Checks[i]; c.Verdict == result.Unknown && r.hasReason(c, verdict.Interrupted) {
 			n++
 		}
 	}
@@ -346,7 +344,7 @@ func (r *Report) verdictOnMusts() string {
 // verdictWith is the verdict, with the words that follow "conformant".
 func (r *Report) verdictWith(but string) string {
 	switch r.Verdict {
-	case check.Conformant:
+	case result.Conformant:
 		return "conformant" + but
 	case InPart:
 		return label(InPart) + but + ", " + r.judged() + " tested"
@@ -354,9 +352,9 @@ func (r *Report) verdictWith(but string) string {
 		return fmt.Sprintf("non-conformant, as %s expects: %s outside the published known deviations", r.list(), counted(r.ownExcuses(), "failed requirement"))
 	case Unlisted:
 		return counted(len(r.UnexpectedPasses), "known deviation") + " did not occur: update the list"
-	case check.NotApplicable:
+	case result.NotApplicable:
 		return "nothing was tested: no check applies"
-	case check.NotJudged:
+	case result.NotJudged:
 		return "nothing was tested: no applicable check can run in this environment"
 	}
 	return label(r.Verdict)

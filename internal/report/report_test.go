@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
@@ -31,12 +31,12 @@ func requirement(t *testing.T, level spec.Level) spec.ID {
 	return ""
 }
 
-func result(id spec.ID, name string, v check.Verdict) check.Result {
-	r := check.Result{Suite: "allocation", Check: string(id) + ": " + name, Requirements: []spec.ID{id}, Verdict: v}
+func resultOf(id spec.ID, name string, v result.Verdict) result.Result {
+	r := result.Result{Suite: "allocation", Check: string(id) + ": " + name, Requirements: []spec.ID{id}, Verdict: v}
 	switch v {
-	case check.NonConformant:
-		r.Failure = &check.Failure{Message: "expected a\nobserved \x00b", Location: "allocation/x.go:1", Reproduce: []string{"kubectl get"}}
-	case check.Unknown, check.NotJudged, check.NotApplicable:
+	case result.NonConformant:
+		r.Failure = &result.Failure{Message: "expected a\nobserved \x00b", Location: "allocation/x.go:1", Reproduce: []string{"kubectl get"}}
+	case result.Unknown, result.NotJudged, result.NotApplicable:
 		r.Reason = "because"
 	}
 	return r
@@ -50,30 +50,30 @@ func TestExitCode(t *testing.T) {
 	expired := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does", Expires: "2020-01-01", Own: true}}}
 	known.FailOnUnexpectedPass = true
 	for name, c := range map[string]struct {
-		results      []check.Result
+		results      []result.Result
 		expectations Expectations
 		proxyMode    string
 		planned      int
 		want         int
 	}{
-		"deviation of this proxy mode":           {results: []check.Result{result(must, "a", check.NonConformant)}, expectations: inIPVS, proxyMode: "ipvs", want: 0},
-		"all conformant":                         {results: []check.Result{result(must, "a", check.Conformant), result(must, "b", check.NotApplicable)}, want: 0},
-		"one non-conformant":                     {results: []check.Result{result(must, "a", check.Conformant), result(must, "b", check.NonConformant), result(must, "c", check.Unknown)}, want: 1},
-		"a SHOULD does not decide":               {results: []check.Result{result(must, "a", check.Conformant), result(should, "b", check.NonConformant)}, want: 0},
-		"a SHOULD alone":                         {results: []check.Result{result(should, "b", check.Conformant), result(must, "a", check.NotApplicable)}, want: 0},
-		"a SHOULD alone that is unknown":         {results: []check.Result{result(should, "b", check.Unknown)}, want: 2},
-		"intermittent deviation that shows":      {results: []check.Result{result(must, "a", check.NonConformant)}, expectations: seldom, want: 0},
-		"intermittent deviation that does not":   {results: []check.Result{result(must, "a", check.Conformant)}, expectations: seldom, want: 0},
-		"unknown":                                {results: []check.Result{result(must, "a", check.Conformant), result(must, "b", check.Unknown)}, want: 2},
-		"nothing decided":                        {results: []check.Result{result(must, "a", check.NotApplicable)}, want: 2},
+		"deviation of this proxy mode":           {results: []result.Result{resultOf(must, "a", result.NonConformant)}, expectations: inIPVS, proxyMode: "ipvs", want: 0},
+		"all conformant":                         {results: []result.Result{resultOf(must, "a", result.Conformant), resultOf(must, "b", result.NotApplicable)}, want: 0},
+		"one non-conformant":                     {results: []result.Result{resultOf(must, "a", result.Conformant), resultOf(must, "b", result.NonConformant), resultOf(must, "c", result.Unknown)}, want: 1},
+		"a SHOULD does not decide":               {results: []result.Result{resultOf(must, "a", result.Conformant), resultOf(should, "b", result.NonConformant)}, want: 0},
+		"a SHOULD alone":                         {results: []result.Result{resultOf(should, "b", result.Conformant), resultOf(must, "a", result.NotApplicable)}, want: 0},
+		"a SHOULD alone that is unknown":         {results: []result.Result{resultOf(should, "b", result.Unknown)}, want: 2},
+		"intermittent deviation that shows":      {results: []result.Result{resultOf(must, "a", result.NonConformant)}, expectations: seldom, want: 0},
+		"intermittent deviation that does not":   {results: []result.Result{resultOf(must, "a", result.Conformant)}, expectations: seldom, want: 0},
+		"unknown":                                {results: []result.Result{resultOf(must, "a", result.Conformant), resultOf(must, "b", result.Unknown)}, want: 2},
+		"nothing decided":                        {results: []result.Result{resultOf(must, "a", result.NotApplicable)}, want: 2},
 		"nothing ran":                            {planned: 3, want: 2},
-		"a result is missing":                    {results: []check.Result{result(must, "a", check.Conformant)}, planned: 2, want: 2},
-		"known deviation":                        {results: []check.Result{result(must, "a", check.Conformant), result(must, "x1", check.NonConformant)}, expectations: known, want: 0},
-		"deviation of another check":             {results: []check.Result{result(must, "y", check.NonConformant), result(must, "x", check.NonConformant)}, expectations: known, want: 1},
-		"expected failure that passes":           {results: []check.Result{result(must, "x", check.Conformant)}, expectations: known, want: 1},
-		"expected failure that does not apply":   {results: []check.Result{result(must, "a", check.Conformant), result(must, "x", check.NotApplicable)}, expectations: known, want: 0},
-		"deviation of another proxy mode":        {results: []check.Result{result(must, "a", check.NonConformant)}, expectations: inIPVS, want: 1},
-		"an expired expectation does not excuse": {results: []check.Result{result(must, "a", check.NonConformant)}, expectations: expired, want: 1},
+		"a result is missing":                    {results: []result.Result{resultOf(must, "a", result.Conformant)}, planned: 2, want: 2},
+		"known deviation":                        {results: []result.Result{resultOf(must, "a", result.Conformant), resultOf(must, "x1", result.NonConformant)}, expectations: known, want: 0},
+		"deviation of another check":             {results: []result.Result{resultOf(must, "y", result.NonConformant), resultOf(must, "x", result.NonConformant)}, expectations: known, want: 1},
+		"expected failure that passes":           {results: []result.Result{resultOf(must, "x", result.Conformant)}, expectations: known, want: 1},
+		"expected failure that does not apply":   {results: []result.Result{resultOf(must, "a", result.Conformant), resultOf(must, "x", result.NotApplicable)}, expectations: known, want: 0},
+		"deviation of another proxy mode":        {results: []result.Result{resultOf(must, "a", result.NonConformant)}, expectations: inIPVS, want: 1},
+		"an expired expectation does not excuse": {results: []result.Result{resultOf(must, "a", result.NonConformant)}, expectations: expired, want: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1", ProxyMode: c.proxyMode}, Started: time.Now(), Planned: max(c.planned, len(c.results)), Expectations: c.expectations}, c.results)
@@ -86,8 +86,8 @@ func TestExitCode(t *testing.T) {
 
 func TestVerdictLineNamesWhatIsNotMetAndDecidesNothing(t *testing.T) {
 	must, should, may := requirement(t, spec.Must), requirement(t, spec.Should), requirement(t, spec.May)
-	results := []check.Result{
-		result(must, "a", check.Conformant), result(should, "b", check.NonConformant), result(should, "c", check.NonConformant), result(may, "d", check.NonConformant),
+	results := []result.Result{
+		resultOf(must, "a", result.Conformant), resultOf(should, "b", result.NonConformant), resultOf(should, "c", result.NonConformant), resultOf(may, "d", result.NonConformant),
 	}
 	if got, want := Build(Run{Planned: 4}, results).VerdictLine(), "conformant; also failed: "+string(should)+" (SHOULD), "+string(may)+" (MAY)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -101,8 +101,8 @@ func TestVerdictLineNamesWhatIsNotMetAndDecidesNothing(t *testing.T) {
 
 func TestReportIsDeterministic(t *testing.T) {
 	must := requirement(t, spec.Must)
-	results := []check.Result{
-		result(must, "a", check.Conformant), result(must, "b", check.NonConformant), result(must, "c", check.Unknown), result(must, "d", check.NotApplicable),
+	results := []result.Result{
+		resultOf(must, "a", result.Conformant), resultOf(must, "b", result.NonConformant), resultOf(must, "c", result.Unknown), resultOf(must, "d", result.NotApplicable),
 	}
 	var first []byte
 	for range 5 {
@@ -122,9 +122,9 @@ func TestReportIsDeterministic(t *testing.T) {
 func TestJUnitMapsVerdicts(t *testing.T) {
 	must := requirement(t, spec.Must)
 	known := Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: e", Reason: "it does"}}}
-	r := Build(Run{Planned: 5, Expectations: known, Started: time.Now()}, []check.Result{
-		result(must, "a", check.Conformant), result(must, "b", check.NonConformant), result(must, "c", check.Unknown), result(must, "d", check.NotApplicable),
-		result(must, "e", check.NonConformant),
+	r := Build(Run{Planned: 5, Expectations: known, Started: time.Now()}, []result.Result{
+		resultOf(must, "a", result.Conformant), resultOf(must, "b", result.NonConformant), resultOf(must, "c", result.Unknown), resultOf(must, "d", result.NotApplicable),
+		resultOf(must, "e", result.NonConformant),
 	})
 	data, err := r.JUnit()
 	if err != nil {
@@ -153,7 +153,7 @@ func TestFolderKeepsResultsOfACrashAndReplacesThemWhenDone(t *testing.T) {
 		t.Fatal(err)
 	}
 	must := requirement(t, spec.Must)
-	one := result(must, "a", check.Conformant)
+	one := resultOf(must, "a", result.Conformant)
 	if err := f.Add(&one); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestFolderKeepsResultsOfACrashAndReplacesThemWhenDone(t *testing.T) {
 	if err != nil || !strings.Contains(string(partial), `"verdict":"conformant"`) {
 		t.Fatalf("the result is not on disk: %s %v", partial, err)
 	}
-	if _, err := f.Finish(Build(Run{Planned: 1}, []check.Result{one})); err != nil {
+	if _, err := f.Finish(Build(Run{Planned: 1}, []result.Result{one})); err != nil {
 		t.Fatal(err)
 	}
 	entries, _ := os.ReadDir(dir)
@@ -215,23 +215,23 @@ func TestChecksLearnOnlyOfTheDeviationsInForce(t *testing.T) {
 
 func TestAFailureDecidesOnlyWhatItsDemandIsAbout(t *testing.T) {
 	a, b, c := spec.AllocUnique, spec.AllocUpperBandFirst, spec.AllocDynamicInRange
-	failed := check.Result{Check: "x", Requirements: []spec.ID{a, b, c}, Verdict: check.NonConformant,
-		Failure: &check.Failure{Message: "m", Violated: []spec.ID{b}, Undecided: []spec.ID{c}}}
-	r := Build(Run{Planned: 1}, []check.Result{failed})
-	got := map[spec.ID]check.Verdict{}
+	failed := result.Result{Check: "x", Requirements: []spec.ID{a, b, c}, Verdict: result.NonConformant,
+		Failure: &result.Failure{Message: "m", Violated: []spec.ID{b}, Undecided: []spec.ID{c}}}
+	r := Build(Run{Planned: 1}, []result.Result{failed})
+	got := map[spec.ID]result.Verdict{}
 	for _, v := range r.Requirements {
 		got[v.ID] = v.Verdict
 	}
-	if got[a] != check.Conformant || got[b] != check.NonConformant || got[c] != check.Blocked {
+	if got[a] != result.Conformant || got[b] != result.NonConformant || got[c] != result.Blocked {
 		t.Errorf("verdicts %v", got)
 	}
 	about := func(id spec.ID) Expectations {
 		return Expectations{Deviations: []Expectation{{Requirement: id, Reason: "r"}}}
 	}
-	if r := Build(Run{Planned: 1, Expectations: about(a)}, []check.Result{failed}); r.ExitCode() != ExitNonConformant {
+	if r := Build(Run{Planned: 1, Expectations: about(a)}, []result.Result{failed}); r.ExitCode() != ExitNonConformant {
 		t.Errorf("an expectation about another requirement excused the failure: %s", r.VerdictLine())
 	}
-	if r := Build(Run{Planned: 1, Expectations: about(b)}, []check.Result{failed}); r.Verdict != InPart || r.Summary.Requirements.NotJudged != 1 {
+	if r := Build(Run{Planned: 1, Expectations: about(b)}, []result.Result{failed}); r.Verdict != InPart || r.Summary.Requirements.NotJudged != 1 {
 		t.Errorf("what the check did not come to is not judged, not %s", r.VerdictLine())
 	}
 }
@@ -286,18 +286,18 @@ func TestJUnitIsRedExactlyIfTheExitCodeSaysSo(t *testing.T) {
 			ids = append(ids, r.ID)
 		}
 	}
-	verdicts := []check.Verdict{check.Conformant, check.Conformant, check.Conformant, check.NonConformant, check.Unknown, check.NotApplicable}
+	verdicts := []result.Verdict{result.Conformant, result.Conformant, result.Conformant, result.NonConformant, result.Unknown, result.NotApplicable}
 	codes := map[int]int{}
 	for seed := range effort.Samples(uint64(3000)) {
 		random := rand.New(rand.NewPCG(seed, 1))
-		var results []check.Result
+		var results []result.Result
 		run := Run{Planned: random.IntN(6), Interrupted: random.IntN(12) == 0}
 		if random.IntN(20) == 0 {
 			run.Ended = []EndedProgram{{Program: "proxy-node-1", How: "exit status 2"}}
 		}
 		for i := range random.IntN(5) {
 			verdict := verdicts[random.IntN(len(verdicts))]
-			r := result(ids[random.IntN(len(ids))], string(rune('a'+i)), verdict)
+			r := resultOf(ids[random.IntN(len(ids))], string(rune('a'+i)), verdict)
 			if also := ids[random.IntN(len(ids))]; random.IntN(3) == 0 && also != r.Requirements[0] {
 				r.Requirements = append(r.Requirements, also)
 				if r.Failure != nil {

@@ -3,9 +3,9 @@ package report
 import (
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -17,14 +17,14 @@ func (r *Report) Results() []RequirementVerdict {
 	all := slices.Clone(r.Requirements)
 	for i := range all {
 		v := &all[i]
-		if v.Verdict != check.Blocked {
+		if v.Verdict != result.Blocked {
 			continue
 		}
-		v.Verdict = check.Unknown
+		v.Verdict = result.Unknown
 		if slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool {
-			return len(c.BlockedBy[v.ID]) > 0 && c.ResultOn(v.ID) == check.NonConformant
+			return len(c.BlockedBy[v.ID]) > 0 && c.ResultOn(v.ID) == result.NonConformant
 		}) {
-			v.Verdict = check.NonConformant
+			v.Verdict = result.NonConformant
 		}
 	}
 	return all
@@ -35,7 +35,7 @@ func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
 	return (&Report{Requirements: r.Results()}).ByID()
 }
 
-func (r *Report) idsWithVerdict(v check.Verdict) (ids []spec.ID) {
+func (r *Report) idsWithVerdict(v result.Verdict) (ids []spec.ID) {
 	for _, q := range r.Requirements {
 		if q.Verdict == v {
 			ids = append(ids, q.ID)
@@ -54,8 +54,8 @@ func (r *Report) checksOf(id spec.ID) (all []*CheckVerdict) {
 }
 
 // ResultOn is like VerdictOn, but where that returns Blocked (blamed on another failure), it returns the verdict that the check itself reported.
-func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
-	if on := c.VerdictOn(id); on != check.Blocked {
+func (c *CheckVerdict) ResultOn(id spec.ID) result.Verdict {
+	if on := c.VerdictOn(id); on != result.Blocked {
 		return on
 	}
 	return c.found().VerdictOn(id)
@@ -96,7 +96,7 @@ func (r *Report) ProfileResults() []ProfileVerdict {
 // Result is the result of the profile, qualified if it passed only in part.
 func (p ProfileVerdict) Result() words.Phrase { return qualifiedResult(p.Verdict) }
 
-func qualifiedResult(v check.Verdict) words.Phrase {
+func qualifiedResult(v result.Verdict) words.Phrase {
 	if v == InPart {
 		return words.Say("in-part", words.Result(v))
 	}
@@ -105,12 +105,12 @@ func qualifiedResult(v check.Verdict) words.Phrase {
 
 // Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from r.Verdict if nothing was tested, or if
 // the run exits with an error although no check failed.
-func (r *Report) Conclusion() check.Verdict {
+func (r *Report) Conclusion() result.Verdict {
 	switch code := r.ExitCode(); {
 	case code != ExitConformant && code != ExitNonConformant:
-		return check.Unknown
+		return result.Unknown
 	case code != verdict.Verdict(r.Verdict).ExitCode():
-		return check.NonConformant
+		return result.NonConformant
 	}
 	return r.Verdict
 }
@@ -146,11 +146,11 @@ func (r *Report) grounds() words.Phrase {
 		return words.Say("grounds-expected")
 	case v == Unlisted:
 		return words.Count("grounds-unexpected", len(r.UnexpectedPasses))
-	case v == check.Conformant && n.KnownDeviations > 0:
+	case v == result.Conformant && n.KnownDeviations > 0:
 		return words.Say("grounds-known", n.Conformant, tested)
-	case v == check.Conformant:
+	case v == result.Conformant:
 		return words.Say("grounds-passed")
-	case v == check.NonConformant && n.Unexcused() > 0:
+	case v == result.NonConformant && n.Unexcused() > 0:
 		return words.Say("grounds-failed", n.Unexcused(), words.Count("n-tested-musts", tested))
 	case r.Interrupted:
 		return words.Say("grounds-interrupted")

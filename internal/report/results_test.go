@@ -8,26 +8,26 @@ import (
 	"unicode/utf8"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // reportWithEveryVerdict returns a report with a requirement for each stored verdict. One failed and one unknown requirement are blocked.
 func reportWithEveryVerdict(t *testing.T) *Report {
 	t.Helper()
-	r := Build(Run{Candidate: plainCluster(), Expectations: Expectations{Deviations: []Expectation{{Requirement: spec.APIStatusConditionFields, Reason: "why"}}}}, []check.Result{
-		result(spec.AllocDynamicAssigned, "a", check.NonConformant), result(spec.AllocUnique, "b", check.NonConformant), result(spec.AllocUpperBandFirst, "c", check.Unknown),
-		result(spec.APITypeValues, "d", check.Conformant), result(spec.APIPortNamesUnique, "e", check.Unknown), result(spec.APIStatusConditionFields, "f", check.NonConformant),
+	r := Build(Run{Candidate: plainCluster(), Expectations: Expectations{Deviations: []Expectation{{Requirement: spec.APIStatusConditionFields, Reason: "why"}}}}, []result.Result{
+		resultOf(spec.AllocDynamicAssigned, "a", result.NonConformant), resultOf(spec.AllocUnique, "b", result.NonConformant), resultOf(spec.AllocUpperBandFirst, "c", result.Unknown),
+		resultOf(spec.APITypeValues, "d", result.Conformant), resultOf(spec.APIPortNamesUnique, "e", result.Unknown), resultOf(spec.APIStatusConditionFields, "f", result.NonConformant),
 		notTestedResult(spec.ProxyAffinityTimeout, "g"), notApplicableResult(spec.ProxyDNSHeadless, "h", "because"),
 	})
 	for i := range r.Checks { // set the blocking directly, to be independent of the catalogue
 		if c := &r.Checks[i]; c.Requirements[0] == spec.AllocUnique || c.Requirements[0] == spec.AllocUpperBandFirst {
-			c.Verdict, c.BlockedBy = check.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {spec.AllocDynamicAssigned}}
+			c.Verdict, c.BlockedBy = result.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {spec.AllocDynamicAssigned}}
 		}
 	}
 	for i := range r.Requirements {
 		if v := &r.Requirements[i]; v.ID == spec.AllocUnique || v.ID == spec.AllocUpperBandFirst {
-			v.Verdict, v.BlockedBy = check.Blocked, []spec.ID{spec.AllocDynamicAssigned}
+			v.Verdict, v.BlockedBy = result.Blocked, []spec.ID{spec.AllocDynamicAssigned}
 		}
 	}
 	return r
@@ -35,7 +35,7 @@ func reportWithEveryVerdict(t *testing.T) *Report {
 
 func TestABlockedRequirementIsShownAsFailedOrInconclusive(t *testing.T) {
 	r := reportWithEveryVerdict(t)
-	if got := r.ResultsByID(); got[spec.AllocUnique].Verdict != check.NonConformant || got[spec.AllocUpperBandFirst].Verdict != check.Unknown {
+	if got := r.ResultsByID(); got[spec.AllocUnique].Verdict != result.NonConformant || got[spec.AllocUpperBandFirst].Verdict != result.Unknown {
 		t.Errorf("results %+v", got)
 	}
 	text := renderAllFormats(t, r)["text"]
@@ -48,7 +48,7 @@ func TestABlockedRequirementIsShownAsFailedOrInconclusive(t *testing.T) {
 
 func TestAKnownDeviationIsNotListedAsPartOfAnotherFailure(t *testing.T) {
 	r := reportWithEveryVerdict(t)
-	r.Checks = append(r.Checks, CheckVerdict{Result: result(spec.AllocUpperBandFirst, "known", check.NonConformant), KnownDeviation: &Expectation{}})
+	r.Checks = append(r.Checks, CheckVerdict{Result: resultOf(spec.AllocUpperBandFirst, "known", result.NonConformant), KnownDeviation: &Expectation{}})
 	if also := r.failureViews()[0].Also; len(also) != 1 || also[0] != spec.AllocUnique {
 		t.Errorf("also failed: %v, want only %s", also, spec.AllocUnique)
 	}
@@ -87,20 +87,20 @@ func TestPeopleSeeOnlySixResultWords(t *testing.T) {
 }
 
 func TestTheOneVerdictLineAgreesWithTheExitCode(t *testing.T) {
-	pass, fail := result(spec.AllocUnique, "a", check.Conformant), result(spec.AllocUnique, "a", check.NonConformant)
-	lost := result(spec.APITypeValues, "b", check.Unknown)
+	pass, fail := resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.AllocUnique, "a", result.NonConformant)
+	lost := resultOf(spec.APITypeValues, "b", result.Unknown)
 	lost.Reason = strings.Repeat("a reason that goes on ", 20)
 	own := Expectations{Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "why", Own: true}}}
 	for want, r := range map[string]*Report{
-		"conformant, every":                        Build(Run{}, []check.Result{pass}),
-		"conformant in part, no MUST":              Build(Run{}, []check.Result{pass, notTestedResult(spec.APITypeValues, "b")}),
-		"non-conformant, 1 of 2":                   Build(Run{}, []check.Result{fail, lost}),
-		"non-conformant as expected, ":             Build(Run{Expectations: own}, []check.Result{fail}),
-		"failed, 1 known deviation did not":        Build(Run{Expectations: own}, []check.Result{pass}),
-		"inconclusive, 1 of 2":                     Build(Run{}, []check.Result{pass, lost}),
-		"inconclusive, the run was interrupted":    Build(Run{Interrupted: true}, []check.Result{pass}),
-		"inconclusive, a MUST requirement was not": Build(Run{RequireComplete: true}, []check.Result{pass, notTestedResult(spec.APITypeValues, "b")}),
-		"inconclusive, no MUST":                    Build(Run{}, []check.Result{notTestedResult(spec.APITypeValues, "b")}),
+		"conformant, every":                        Build(Run{}, []result.Result{pass}),
+		"conformant in part, no MUST":              Build(Run{}, []result.Result{pass, notTestedResult(spec.APITypeValues, "b")}),
+		"non-conformant, 1 of 2":                   Build(Run{}, []result.Result{fail, lost}),
+		"non-conformant as expected, ":             Build(Run{Expectations: own}, []result.Result{fail}),
+		"failed, 1 known deviation did not":        Build(Run{Expectations: own}, []result.Result{pass}),
+		"inconclusive, 1 of 2":                     Build(Run{}, []result.Result{pass, lost}),
+		"inconclusive, the run was interrupted":    Build(Run{Interrupted: true}, []result.Result{pass}),
+		"inconclusive, a MUST requirement was not": Build(Run{RequireComplete: true}, []result.Result{pass, notTestedResult(spec.APITypeValues, "b")}),
+		"inconclusive, no MUST":                    Build(Run{}, []result.Result{notTestedResult(spec.APITypeValues, "b")}),
 	} {
 		text := renderAllFormats(t, r)["text"]
 		first, rest, _ := strings.Cut(text, "\n")
@@ -116,7 +116,7 @@ func TestTheOneVerdictLineAgreesWithTheExitCode(t *testing.T) {
 }
 
 func TestTheSummaryCountsOutages(t *testing.T) {
-	faces := renderAllFormats(t, Build(Run{Outages: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)}))
+	faces := renderAllFormats(t, Build(Run{Outages: 2}, []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant)}))
 	for _, name := range []string{"text", "md", "html"} {
 		if !strings.Contains(faces[name], "2 API server outages") {
 			t.Errorf("%s does not count the outages", name)
@@ -125,9 +125,9 @@ func TestTheSummaryCountsOutages(t *testing.T) {
 }
 
 func TestAnOldTrafficFailureKeepsWhatWasExpectedAndObserved(t *testing.T) {
-	old := result(spec.ProxyAffinityTimeout, "a", check.NonConformant)
-	old.Failure.Cases = []check.CaseSeen{{Met: true}, {Clients: "pod a", To: []string{"10.96.0.7:80"}, Expected: "refused", Observed: "dropped"}}
-	if text := renderAllFormats(t, Build(Run{}, []check.Result{old}))["text"]; !strings.Contains(text, "pod a to 10.96.0.7:80: expected refused, observed dropped") {
+	old := resultOf(spec.ProxyAffinityTimeout, "a", result.NonConformant)
+	old.Failure.Cases = []result.CaseSeen{{Met: true}, {Clients: "pod a", To: []string{"10.96.0.7:80"}, Expected: "refused", Observed: "dropped"}}
+	if text := renderAllFormats(t, Build(Run{}, []result.Result{old}))["text"]; !strings.Contains(text, "pod a to 10.96.0.7:80: expected refused, observed dropped") {
 		t.Error(text)
 	}
 }
@@ -145,7 +145,7 @@ func TestTheTitleStatesTheVersionOnce(t *testing.T) {
 }
 
 func TestRepeatedTimesAreFolded(t *testing.T) {
-	got := formatConvergenceTimes([]check.Convergence{{What: "a", Seconds: 1}, {What: "b", Seconds: 2}, {What: "a", Seconds: 3}})
+	got := formatConvergenceTimes([]result.Convergence{{What: "a", Seconds: 1}, {What: "b", Seconds: 2}, {What: "a", Seconds: 3}})
 	if got != "a: 3.00 s at most, 2 times; b: 2.00 s" {
 		t.Error(got)
 	}
@@ -153,12 +153,12 @@ func TestRepeatedTimesAreFolded(t *testing.T) {
 
 func TestOnlyAFailedCheckHasWrongDots(t *testing.T) {
 	for _, c := range []struct {
-		verdict check.Verdict
+		verdict result.Verdict
 		offsets []int
 		wrong   int
-	}{{check.NonConformant, []int{3, 4, 20, 5}, 2}, {check.NonConformant, []int{20, 3}, 0}, {check.Conformant, []int{3, 20}, 0}} {
-		r := result(spec.AllocUpperBandFirst, "a", c.verdict)
-		r.Evidence = []check.Evidence{{Addresses: &check.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: c.offsets}}}
+	}{{result.NonConformant, []int{3, 4, 20, 5}, 2}, {result.NonConformant, []int{20, 3}, 0}, {result.Conformant, []int{3, 20}, 0}} {
+		r := resultOf(spec.AllocUpperBandFirst, "a", c.verdict)
+		r.Evidence = []result.Evidence{{Addresses: &result.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: c.offsets}}}
 		if p := cidrPicturesOf(&CheckVerdict{Result: r})[0]; strings.Count(p.Lower.Wrong, "M") != c.wrong || p.Upper.Wrong != "" {
 			t.Errorf("%s, %v: wrong dots %q", c.verdict, c.offsets, p.Lower.Wrong)
 		}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -36,7 +36,7 @@ func countResults(parts []Invocation, results int) []Invocation {
 
 // Resume sets up the given run to continue this report's run, and returns the results to keep: every complete pass and every failure. It
 // returns an error if the two runs differ, for example in cluster, binary or selection.
-func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
+func (r *Report) Resume(run *Run) (kept []result.Result, err error) {
 	switch {
 	case r.Candidate.Tier != run.Candidate.Tier:
 		return nil, fmt.Errorf("it was a run of --tier %s", r.Candidate.Tier)
@@ -64,7 +64,7 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 		}
 	}
 	for i := range r.Checks {
-		if c := r.Checks[i].found(); c.Verdict == check.NonConformant || c.Verdict == check.Conformant && len(c.Untested) == 0 {
+		if c := r.Checks[i].found(); c.Verdict == result.NonConformant || c.Verdict == result.Conformant && len(c.Untested) == 0 {
 			kept = append(kept, *c)
 		}
 	}
@@ -78,8 +78,8 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
 	all := map[string][]verdict.Attempt{}
 	for i := range r.Checks {
-		if c := r.Checks[i].found(); c.Verdict == check.Unknown {
-			all[check.DisplayName(c.Check, c.ServiceCIDR)] = c.AllAttempts()
+		if c := r.Checks[i].found(); c.Verdict == result.Unknown {
+			all[result.DisplayName(c.Check, c.ServiceCIDR)] = c.AllAttempts()
 		}
 	}
 	return all
@@ -88,7 +88,7 @@ func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
 // Unsettled returns the names of the checks that are failed, blocked or unknown, and have no known deviation.
 func (r *Report) Unsettled() (names []string) {
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.KnownDeviation == nil && slices.Contains([]check.Verdict{check.NonConformant, check.Blocked, check.Unknown}, c.Verdict) {
+		if c := &r.Checks[i]; c.KnownDeviation == nil && slices.Contains([]result.Verdict{result.NonConformant, result.Blocked, result.Unknown}, c.Verdict) {
 			names = append(names, c.Check)
 		}
 	}

@@ -7,10 +7,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/definition"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -29,7 +30,7 @@ type retester struct {
 	// resultsByCheck has the results of each check, keyed by the check's ID.
 	resultsByCheck map[string][]*CheckVerdict
 	// missingChecks returns the checks that have no result although the implementation claims their requirements.
-	missingChecks func() []check.Declaration
+	missingChecks func() []definition.Check
 }
 
 func (r *Report) newRetester() *retester {
@@ -56,13 +57,13 @@ func (r *Report) newRetester() *retester {
 	return m
 }
 
-func (r *Report) checksWithoutResult() []check.Declaration {
+func (r *Report) checksWithoutResult() []definition.Check {
 	s, ran := cmp.Or(r.Selection, &Selection{}), map[string]bool{}
 	for i := range r.Checks {
 		ran[r.Checks[i].Check] = true
 	}
-	return slices.DeleteFunc(slices.Clone(check.All()), func(d check.Declaration) bool {
-		return ran[d.Name] || d.Slow && !s.Slow || len(s.ClaimedSuites) > 0 && !slices.Contains(s.ClaimedSuites, d.Suite)
+	return slices.DeleteFunc(definition.Declared(), func(d definition.Check) bool {
+		return ran[d.Name] || d.Exploring || d.Slow && !s.Slow || len(s.ClaimedSuites) > 0 && !slices.Contains(s.ClaimedSuites, d.Suite)
 	})
 }
 
@@ -211,14 +212,14 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 
 // decidedCheckOf reports whether the check of a listed failure got as far as its requirement, on every Service CIDR that it ran on.
 func (m *retester) decidedCheckOf(x *Expectation) bool {
-	results := slices.DeleteFunc(slices.Clone(m.resultsByCheck[x.Check]), func(c *CheckVerdict) bool { return c.Verdict == check.NotJudged || c.Verdict == check.NotApplicable })
+	results := slices.DeleteFunc(slices.Clone(m.resultsByCheck[x.Check]), func(c *CheckVerdict) bool { return c.Verdict == result.NotJudged || c.Verdict == result.NotApplicable })
 	return len(results) > 0 && !slices.ContainsFunc(results, func(c *CheckVerdict) bool { return c.stateOf(x.Requirement) == "" })
 }
 
 // passedInCheckOf reports whether a check that known deviation x applies to has passed its requirement.
 func (m *retester) passedInCheckOf(x *Expectation) bool {
 	return slices.ContainsFunc(m.checksOf(x.Requirement), func(c *CheckVerdict) bool {
-		return c.found().VerdictOn(x.Requirement) == check.Conformant && x.known().AppliesTo(c.Check)
+		return c.found().VerdictOn(x.Requirement) == result.Conformant && x.known().AppliesTo(c.Check)
 	})
 }
 
@@ -238,9 +239,9 @@ func (m *retester) retestedCasesOf(x *Expectation) bool {
 	case x.Listed, x.Check == "" && slices.Contains(s.Unasked, x.Requirement):
 		return false
 	}
-	return !slices.ContainsFunc(m.missingChecks(), func(d check.Declaration) bool {
+	return !slices.ContainsFunc(m.missingChecks(), func(d definition.Check) bool {
 		// In the baseline's run, any check that writes a Service or sends its traffic may have found this bug.
 		inPassing := fromBaseline && (d.Suite == string(spec.Proxy) || !strings.HasPrefix(string(x.Requirement), "proxy-"))
-		return (inPassing || slices.ContainsFunc(d.CanFail(), k.Names)) && k.AppliesTo(d.Name)
+		return (inPassing || slices.ContainsFunc(d.CanFail, k.Names)) && k.AppliesTo(d.Name)
 	})
 }

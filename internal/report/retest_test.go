@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -16,20 +16,20 @@ import (
 const upperBandID = spec.AllocUpperBandFirst
 
 // allocationResult returns the result of an allocation check for id. If state is not empty, the result has an outcome with that state for upperBandID.
-func allocationResult(id spec.ID, state verdict.State) check.Result {
-	var outcomes []check.Outcome
+func allocationResult(id spec.ID, state verdict.State) result.Result {
+	var outcomes []result.Outcome
 	if id != upperBandID {
-		outcomes = append(outcomes, check.Outcome{Requirement: id, State: verdict.Held})
+		outcomes = append(outcomes, result.Outcome{Requirement: id, State: verdict.Held})
 	}
 	if state != "" {
-		o := check.Outcome{Requirement: upperBandID, State: state, Evidence: "why"}
+		o := result.Outcome{Requirement: upperBandID, State: state, Evidence: "why"}
 		o.Varies, o.Incidental = state == verdict.Violated, state == verdict.Violated && id == spec.AllocDuplicateRefused
 		outcomes = append(outcomes, o)
 	}
-	return check.Result{Suite: "allocation", Check: string(id) + ": a", Failure: &check.Failure{Message: "why"}}.WithOutcomes(outcomes)
+	return result.Result{Suite: "allocation", Check: string(id) + ": a", Failure: &result.Failure{Message: "why"}}.WithOutcomes(outcomes)
 }
 
-func generatedCheckResult(id spec.ID, cases ...bug.Facts) check.Result {
+func generatedCheckResult(id spec.ID, cases ...bug.Facts) result.Result {
 	r := resultWithFailedCases(id, "generated", cases...)
 	if len(cases) > 0 {
 		r.Outcomes[0].Incidental, r.Failure.Diagnosed = true, true
@@ -38,7 +38,7 @@ func generatedCheckResult(id spec.ID, cases ...bug.Facts) check.Result {
 }
 
 func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
-	type results = []check.Result
+	type results = []result.Result
 	chance, lucky := allocationResult(spec.AllocDuplicateRefused, verdict.Violated), allocationResult(spec.AllocDuplicateRefused, "")
 	failedSample, sample := allocationResult(spec.AllocDynamicRandom, verdict.Violated), allocationResult(spec.AllocDynamicRandom, verdict.Bounded)
 	fill, drawn := allocationResult(upperBandID, verdict.Held), results{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}
@@ -76,17 +76,17 @@ func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 
 func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 	const isNew, isUntried = "1 new bug, 0 fixed bugs, 0 requirements no longer tested", "0 new bugs, 0 fixed bugs, 0 requirements no longer tested, 1 failure"
-	old := Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDropsID, "a"), generatedCheckResult(localDropsID)})
+	old := Build(runStartedAt(1), []result.Result{resultWithFailedCases(localDropsID, "a"), generatedCheckResult(localDropsID)})
 	for name, c := range map[string]struct {
-		results []check.Result
+		results []result.Result
 		seed    int64
 		want    string
 	}{
-		"a check that passed": {[]check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}, 2, isNew},
-		"another check":       {[]check.Result{resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)}, 1, isUntried},
-		"both":                {[]check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP)}, 1, isNew},
-		"the same scenarios":  {[]check.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}, 1, isNew},
-		"other scenarios":     {[]check.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}, 2, isUntried},
+		"a check that passed": {[]result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}, 2, isNew},
+		"another check":       {[]result.Result{resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)}, 1, isUntried},
+		"both":                {[]result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP)}, 1, isNew},
+		"the same scenarios":  {[]result.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}, 1, isNew},
+		"other scenarios":     {[]result.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}, 2, isUntried},
 	} {
 		run := runStartedAt(2)
 		run.Seed = c.seed
@@ -107,11 +107,11 @@ func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 	passed, silent := resultWithFailedCases(localDropsID, "a"), remoteAnswerOverTCP
 	silent.Observed = bug.NoAnswer
-	stopped := resultWithFailedCases(spec.ProxyHairpin, "b").WithOutcomes([]check.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Evidence: "why"}})
+	stopped := resultWithFailedCases(spec.ProxyHairpin, "b").WithOutcomes([]result.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Evidence: "why"}})
 	for name, c := range map[string]struct {
 		run       string
 		selection Selection
-		other     []check.Result
+		other     []result.Result
 		unused    bool
 	}{
 		"the same run":             {"{seed: 1, quick: true}", Selection{Quick: true}, nil, true},
@@ -122,9 +122,9 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 		"without the slow checks":  {"{seed: 1, slow: true}", Selection{}, nil, false},
 		"no record, a full run":    {"null", Selection{}, nil, true},
 		"no record, a partial run": {"null", Selection{Focus: []string{"a"}, Unasked: []spec.ID{localDropsID}}, nil, false},
-		"an inconclusive check":    {"{seed: 1}", Selection{}, []check.Result{stopped}, false},
-		"the bug in another case":  {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDropsID, remoteAnswerOverTCP)}, false},
-		"another bug":              {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDropsID, silent)}, true},
+		"an inconclusive check":    {"{seed: 1}", Selection{}, []result.Result{stopped}, false},
+		"the bug in another case":  {"{seed: 1}", Selection{}, []result.Result{generatedCheckResult(localDropsID, remoteAnswerOverTCP)}, false},
+		"another bug":              {"{seed: 1}", Selection{}, []result.Result{generatedCheckResult(localDropsID, silent)}, true},
 	} {
 		file := remoteAnswerYAML + "run: " + c.run + "\n"
 		run := Run{Seed: 1, Selection: &c.selection, Expectations: parseUserExpectations(t, file)}
@@ -146,17 +146,17 @@ func TestABaselineRecordsItsWidestRun(t *testing.T) {
 	for name, c := range map[string]struct {
 		file         string
 		selection    Selection
-		results      []check.Result
+		results      []result.Result
 		want         string
 		intermittent bool
 	}{
-		"a new file":            {"", proxy, []check.Result{known}, "run: {seed: 1, quick: true, suite: proxy, ", false},
-		"a wider run":           {"run: {seed: 1, smoke: true} # ours\n" + remoteAnswerYAML, quick, []check.Result{other}, "run: {seed: 1, quick: true, ", false},
-		"a narrower run":        {"run:\n  seed: 1\n" + remoteAnswerYAML, quick, []check.Result{other}, "run:\n  seed: 1\ndev", false},
-		"another seed":          {"run: {seed: 2}\n" + remoteAnswerYAML, Selection{}, []check.Result{other}, "run: {seed: 2}\n", true},
-		"another suite":         {"run: {seed: 1, quick: true, suite: apischema}\n" + remoteAnswerYAML, proxy, []check.Result{other}, "suite: [apischema, proxy]", false},
-		"all entries are shown": {remoteAnswerYAML, quick, []check.Result{known}, "run: {seed: 1, quick: true, ", false},
-		"an entry is not shown": {remoteAnswerYAML, quick, []check.Result{other}, "", false},
+		"a new file":            {"", proxy, []result.Result{known}, "run: {seed: 1, quick: true, suite: proxy, ", false},
+		"a wider run":           {"run: {seed: 1, smoke: true} # ours\n" + remoteAnswerYAML, quick, []result.Result{other}, "run: {seed: 1, quick: true, ", false},
+		"a narrower run":        {"run:\n  seed: 1\n" + remoteAnswerYAML, quick, []result.Result{other}, "run:\n  seed: 1\ndev", false},
+		"another seed":          {"run: {seed: 2}\n" + remoteAnswerYAML, Selection{}, []result.Result{other}, "run: {seed: 2}\n", true},
+		"another suite":         {"run: {seed: 1, quick: true, suite: apischema}\n" + remoteAnswerYAML, proxy, []result.Result{other}, "suite: [apischema, proxy]", false},
+		"all entries are shown": {remoteAnswerYAML, quick, []result.Result{known}, "run: {seed: 1, quick: true, ", false},
+		"an entry is not shown": {remoteAnswerYAML, quick, []result.Result{other}, "", false},
 	} {
 		r := Build(Run{Seed: 1, Selection: &c.selection}, c.results)
 		text, _ := mustUpdateBaseline(t, r, c.file)
@@ -181,7 +181,7 @@ func TestAMalformedRunIsRefused(t *testing.T) {
 }
 
 func TestARetryIsFlakyInJUnit(t *testing.T) {
-	r, err := MergeRuns(Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}), Build(runStartedAt(2), []check.Result{resultWithFailedCases(localDropsID, "a")}))
+	r, err := MergeRuns(Build(runStartedAt(1), []result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}), Build(runStartedAt(2), []result.Result{resultWithFailedCases(localDropsID, "a")}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,8 +200,8 @@ func TestARetryIsFlakyInJUnit(t *testing.T) {
 
 func TestARequirementThatAKnownBugNoLongerBlocksIsNotFixed(t *testing.T) {
 	stopped := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
-	stopped = stopped.WithOutcomes(append(stopped.Outcomes, check.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
-	results, job := []check.Result{stopped, resultWithFailedCases(spec.ProxyHairpin, "b")}, runStartedAt(2)
+	stopped = stopped.WithOutcomes(append(stopped.Outcomes, result.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
+	results, job := []result.Result{stopped, resultWithFailedCases(spec.ProxyHairpin, "b")}, runStartedAt(2)
 	job.Expectations = parseUserExpectations(t, remoteAnswerYAML)
 	changes := Changes(Build(runStartedAt(1), results), Build(job, results))
 	if i := slices.IndexFunc(changes, func(c Change) bool { return c.Requirement == spec.ProxyHairpin }); i < 0 || changes[i].Kind != New {
@@ -210,10 +210,10 @@ func TestARequirementThatAKnownBugNoLongerBlocksIsNotFixed(t *testing.T) {
 }
 
 func TestABugThatAJobDoesNotDiagnoseIsNotFixed(t *testing.T) {
-	first, job := Build(runStartedAt(1), []check.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}), runStartedAt(2)
+	first, job := Build(runStartedAt(1), []result.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}), runStartedAt(2)
 	job.Expectations = parseUserExpectations(t, remoteAnswerYAML+"  also: proxy-hairpin\n")
 	passed := generatedCheckResult(localDropsID)
-	for fixed, results := range map[bool][]check.Result{true: {passed}, false: {passed, generatedCheckResult(spec.ProxyHairpin, remoteAnswerOverUDP)}} {
+	for fixed, results := range map[bool][]result.Result{true: {passed}, false: {passed, generatedCheckResult(spec.ProxyHairpin, remoteAnswerOverUDP)}} {
 		if changes := Changes(first, Build(job, results)); slices.ContainsFunc(changes, func(c Change) bool { return c.Kind == Fix }) != fixed {
 			t.Errorf("want fixed to be %t: %+v", fixed, changes)
 		}
@@ -222,11 +222,11 @@ func TestABugThatAJobDoesNotDiagnoseIsNotFixed(t *testing.T) {
 
 func TestABlockedRequirementIsNotFixedWhileItsCauseShowsElsewhere(t *testing.T) {
 	stopped := generatedCheckResult(localDropsID, remoteAnswerOverUDP)
-	stopped = stopped.WithOutcomes(append(stopped.Outcomes, check.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
-	first, job := Build(runStartedAt(1), []check.Result{stopped}), runStartedAt(2)
+	stopped = stopped.WithOutcomes(append(stopped.Outcomes, result.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
+	first, job := Build(runStartedAt(1), []result.Result{stopped}), runStartedAt(2)
 	job.Expectations = parseUserExpectations(t, remoteAnswerYAML+"  also: proxy-every-way\n")
-	passed := []check.Result{generatedCheckResult(localDropsID), resultWithFailedCases(spec.ProxyHairpin, "b")}
-	for fixed, results := range map[bool][]check.Result{true: passed, false: append(passed, generatedCheckResult(spec.ProxyEveryWay, remoteAnswerOverUDP))} {
+	passed := []result.Result{generatedCheckResult(localDropsID), resultWithFailedCases(spec.ProxyHairpin, "b")}
+	for fixed, results := range map[bool][]result.Result{true: passed, false: append(passed, generatedCheckResult(spec.ProxyEveryWay, remoteAnswerOverUDP))} {
 		changes := Changes(first, Build(job, results))
 		if slices.ContainsFunc(changes, func(c Change) bool { return c.Requirement == spec.ProxyHairpin && c.Kind == Fix }) != fixed {
 			t.Errorf("want fixed to be %t: %+v", fixed, changes)
@@ -235,7 +235,7 @@ func TestABlockedRequirementIsNotFixedWhileItsCauseShowsElsewhere(t *testing.T) 
 }
 
 // shrunkFailure returns the result of a generated check that failed the case original, and reports it as the smaller case shrunk.
-func shrunkFailure(shrunk, original bug.Facts) check.Result {
+func shrunkFailure(shrunk, original bug.Facts) result.Result {
 	r := generatedCheckResult(localDropsID, shrunk)
 	r.Outcomes[0].Observations[0].Similar, r.Outcomes[0].Observations[0].Shrunk = []bug.Facts{original}, true
 	return r
@@ -244,12 +244,12 @@ func shrunkFailure(shrunk, original bug.Facts) check.Result {
 func TestAShrunkFailureIsNotFixedWhileItsOriginalCaseFails(t *testing.T) {
 	shrunk := bug.Facts{When: "updated=true", From: "pod", To: "clusterIP", Observed: bug.Unbalanced}
 	original := bug.Facts{When: "dualStack=true", From: "external", To: "nodePort", Observed: bug.NoAnswer}
-	first := Build(runStartedAt(1), []check.Result{shrunkFailure(shrunk, original)})
+	first := Build(runStartedAt(1), []result.Result{shrunkFailure(shrunk, original)})
 	job := generatedCheckResult(spec.ProxyNodePortReachable, original)
 	job.Check = first.Checks[0].Check
-	job = job.WithOutcomes(append(job.Outcomes, check.Outcome{Requirement: localDropsID, State: verdict.Held}))
-	for fixed, result := range map[bool]check.Result{true: generatedCheckResult(localDropsID), false: job} {
-		if changes := Changes(first, Build(runStartedAt(2), []check.Result{result})); slices.ContainsFunc(changes, func(c Change) bool { return c.Kind == Fix }) != fixed {
+	job = job.WithOutcomes(append(job.Outcomes, result.Outcome{Requirement: localDropsID, State: verdict.Held}))
+	for fixed, res := range map[bool]result.Result{true: generatedCheckResult(localDropsID), false: job} {
+		if changes := Changes(first, Build(runStartedAt(2), []result.Result{res})); slices.ContainsFunc(changes, func(c Change) bool { return c.Kind == Fix }) != fixed {
 			t.Errorf("want fixed to be %t: %+v", fixed, changes)
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -35,7 +35,7 @@ func MergeRuns(earlier, later *Report) (*Report, error) {
 		}
 	}
 	r.mergeChecks(earlier, later)
-	r.noteMissing(spec.Default(), func() map[string][]catalogues.Check { return catalogues.CurrentChecks(check.Plan(check.All()).Index()) })
+	r.noteMissing(spec.Default(), catalogues.CurrentChecks)
 	return r.recomputed((*CheckVerdict).Deviations), nil
 }
 
@@ -144,7 +144,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 // can clear a failure, even one that seems independent of the seed. The rule is strict because the merged report determines an exit code.
 func (m *retester) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
-	case c.Effect == check.NonConformant:
+	case c.Effect == result.NonConformant:
 	case old.Failure != nil && old.Seed != m.Seed:
 		return fmt.Sprintf("it failed with --seed %d", old.Seed)
 	case old.Failure != nil:
@@ -153,7 +153,7 @@ func (m *retester) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun 
 				return why
 			}
 		}
-	case (c.Verdict == check.NotJudged || c.Verdict == check.NotApplicable) && (!rerun || old.passedOrFailed()):
+	case (c.Verdict == result.NotJudged || c.Verdict == result.NotApplicable) && (!rerun || old.passedOrFailed()):
 		return "the later run did not test it"
 	}
 	return ""
@@ -165,7 +165,7 @@ func (m *retester) withoutFixedFailures(old CheckVerdict, first *retester) Check
 	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
 		return old
 	}
-	c, rest := CheckVerdict{Result: old.Result, Seed: old.Seed, OutOfScope: old.OutOfScope}, []check.Outcome(nil)
+	c, rest := CheckVerdict{Result: old.Result, Seed: old.Seed, OutOfScope: old.OutOfScope}, []result.Outcome(nil)
 	c.Requirements, c.Attempts = slices.Clone(c.Requirements), nil
 	for _, o := range old.found().Recorded() {
 		switch f := (failure{Outcome: &o, check: &old, cases: o.Facts(false)}); {
@@ -188,7 +188,7 @@ func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
 	switch {
 	case old.Failure != nil && old.KnownDeviation == nil:
 		attempts = append(slices.Clip(attempts), verdict.Attempt{State: verdict.Violated, Evidence: old.failureViews()[0].sentence()})
-	case old.found().Verdict == check.Unknown:
+	case old.found().Verdict == result.Unknown:
 		attempts = old.found().AllAttempts()
 	}
 	c.Attempts, c.ServiceCIDR = slices.Concat(attempts, c.Attempts), cmp.Or(c.ServiceCIDR, old.ServiceCIDR)
@@ -197,10 +197,10 @@ func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
 // retryText describes the earlier failure of a check, if a retry has cleared it. Otherwise it is empty.
 func (c *CheckVerdict) retryText() string {
 	i := slices.IndexFunc(c.Attempts, func(a verdict.Attempt) bool { return a.State == verdict.Violated })
-	if i < 0 || c.Red() || c.Verdict == check.Blocked {
+	if i < 0 || c.Red() || c.Verdict == result.Blocked {
 		return ""
 	}
-	return printable(check.DisplayName(c.focusPattern(), c.ServiceCIDR) + " failed before a retry: " + oneLine(c.Attempts[i].Evidence) + "\n")
+	return printable(result.DisplayName(c.focusPattern(), c.ServiceCIDR) + " failed before a retry: " + oneLine(c.Attempts[i].Evidence) + "\n")
 }
 
 func (r *Report) retryItems() (items []summaryItem) {

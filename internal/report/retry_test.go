@@ -5,25 +5,25 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestMergeRuns(t *testing.T) {
-	const pass, fail, refused = check.Conformant, check.NonConformant, -1
+	const pass, fail, refused = result.Conformant, result.NonConformant, -1
 	for name, c := range map[string]struct {
-		first, second check.Verdict
+		first, second result.Verdict
 		change        func(first, second *Run)
 		code          int
 		says          string
 	}{
 		"fixed":               {fail, pass, nil, 0, "1 check failed before a retry"},
 		"broken":              {pass, fail, nil, 1, ""},
-		"decided":             {check.Unknown, pass, nil, 0, "ran more than once"},
-		"inconclusive retry":  {fail, check.Unknown, nil, 1, "keeps its earlier result"},
-		"skipped retry":       {fail, check.NotJudged, nil, 1, "keeps its earlier result"},
-		"inapplicable retry":  {fail, check.NotApplicable, nil, 1, "keeps its earlier result"},
-		"still inconclusive":  {check.Unknown, check.NotJudged, nil, 2, ""},
+		"decided":             {result.Unknown, pass, nil, 0, "ran more than once"},
+		"inconclusive retry":  {fail, result.Unknown, nil, 1, "keeps its earlier result"},
+		"skipped retry":       {fail, result.NotJudged, nil, 1, "keeps its earlier result"},
+		"inapplicable retry":  {fail, result.NotApplicable, nil, 1, "keeps its earlier result"},
+		"still inconclusive":  {result.Unknown, result.NotJudged, nil, 2, ""},
 		"another seed":        {fail, pass, func(_, b *Run) { b.Seed++ }, 1, "keeps its earlier result"},
 		"interrupted retry":   {fail, pass, func(_, b *Run) { b.Interrupted = true }, 2, ""},
 		"finished by a rerun": {pass, pass, func(a, b *Run) { a.Planned, b.Selection.RerunOf = 9, a.Started }, 0, "merged from 2 runs"},
@@ -39,8 +39,8 @@ func TestMergeRuns(t *testing.T) {
 			if c.change != nil {
 				c.change(&a, &b)
 			}
-			r, err := MergeRuns(Build(a, []check.Result{result(spec.AllocUnique, "a", c.first), result(spec.AllocUnique, "b", pass)}),
-				Build(b, []check.Result{result(spec.AllocUnique, "a", c.second)}))
+			r, err := MergeRuns(Build(a, []result.Result{resultOf(spec.AllocUnique, "a", c.first), resultOf(spec.AllocUnique, "b", pass)}),
+				Build(b, []result.Result{resultOf(spec.AllocUnique, "a", c.second)}))
 			if (err != nil) != (c.code == refused) {
 				t.Fatalf("error: %v", err)
 			}
@@ -59,13 +59,13 @@ func runStartedAt(second int64) Run {
 }
 
 func TestMergeRunsMatchesServiceCIDRs(t *testing.T) {
-	on := func(cidr string, v check.Verdict) check.Result {
-		r := result(spec.AllocUnique, "a", v)
+	on := func(cidr string, v result.Verdict) result.Result {
+		r := resultOf(spec.AllocUnique, "a", v)
 		r.ServiceCIDR = cidr
 		return r
 	}
-	failed, passed := on("10.96.0.0/24", check.NonConformant), on("10.96.0.0/20", check.Conformant)
-	for code, runs := range [][2][]check.Result{{{failed}, {on("", check.Conformant)}}, {{failed, passed}, {passed}}} {
+	failed, passed := on("10.96.0.0/24", result.NonConformant), on("10.96.0.0/20", result.Conformant)
+	for code, runs := range [][2][]result.Result{{{failed}, {on("", result.Conformant)}}, {{failed, passed}, {passed}}} {
 		r, err := MergeRuns(Build(runStartedAt(1), runs[0]), Build(runStartedAt(2), runs[1]))
 		if err != nil || r.ExitCode() != code || len(r.Checks) != len(runs[0]) {
 			t.Errorf("want exit code %d, got %+v, %v", code, r, err)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
@@ -21,13 +21,13 @@ type Root struct {
 
 // VerdictOn returns the check's verdict on one of its requirements, or Blocked if another failure explains it. A requirement that the check did not reach
 // because it stopped at a known deviation is not tested, rather than unknown, since other checks may still test it.
-func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
+func (c *CheckVerdict) VerdictOn(id spec.ID) result.Verdict {
 	if len(c.BlockedBy[id]) > 0 {
-		return check.Blocked
+		return result.Blocked
 	}
 	on := c.found().VerdictOn(id)
-	if on == check.Unknown && c.endedAtKnownDeviation() && !slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool { return o.State == verdict.Inconclusive }) {
-		return check.NotJudged
+	if on == result.Unknown && c.endedAtKnownDeviation() && !slices.ContainsFunc(c.Outcomes, func(o result.Outcome) bool { return o.State == verdict.Inconclusive }) {
+		return result.NotJudged
 	}
 	return on
 }
@@ -35,7 +35,7 @@ func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 // For returns the result narrowed to the failure message and known deviation of requirement id. It returns c itself unless several requirements
 // failed.
 func (c *CheckVerdict) For(id spec.ID) *CheckVerdict {
-	i := slices.IndexFunc(c.Outcomes, func(o check.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated })
+	i := slices.IndexFunc(c.Outcomes, func(o result.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated })
 	if i < 0 || c.Failure == nil || len(c.Failure.Violated) < 2 {
 		return c
 	}
@@ -45,7 +45,7 @@ func (c *CheckVerdict) For(id spec.ID) *CheckVerdict {
 		failure.Reproduce = context.Commands
 	}
 	one.Requirements = slices.DeleteFunc(slices.Clone(c.Requirements), func(other spec.ID) bool {
-		return slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool {
+		return slices.ContainsFunc(c.Outcomes, func(o result.Outcome) bool {
 			return o.Requirement == other && o.State == verdict.Violated && o.Evidence != failure.Message
 		})
 	})
@@ -56,15 +56,15 @@ func (c *CheckVerdict) For(id spec.ID) *CheckVerdict {
 }
 
 func (c *CheckVerdict) endedAtKnownDeviation() bool {
-	return c.KnownDeviation != nil && c.Result.Verdict == check.NonConformant
+	return c.KnownDeviation != nil && c.Result.Verdict == result.NonConformant
 }
 
 // onMusts returns the check's worst verdict on a MUST requirement, ignoring known deviations. It is NotApplicable if the check tests no MUST.
-func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
-	worst := check.NotApplicable
+func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) result.Verdict {
+	worst := result.NotApplicable
 	for _, id := range c.Requirements {
-		if on, x := c.VerdictOn(id), c.For(id).KnownDeviation; isMust(id) && (x == nil || on != check.NonConformant && c.Failure != nil) {
-			worst = check.Worse(worst, on)
+		if on, x := c.VerdictOn(id), c.For(id).KnownDeviation; isMust(id) && (x == nil || on != result.NonConformant && c.Failure != nil) {
+			worst = result.Worse(worst, on)
 		}
 	}
 	return worst
@@ -73,19 +73,19 @@ func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
 // Violates reports whether the check failed one of the requirements, and no other requirement's failure explains that.
 func (c *CheckVerdict) Violates(ids ...spec.ID) bool {
 	return slices.ContainsFunc(ids, func(id spec.ID) bool {
-		return slices.Contains(c.Requirements, id) && c.VerdictOn(id) == check.NonConformant
+		return slices.Contains(c.Requirements, id) && c.VerdictOn(id) == result.NonConformant
 	})
 }
 
 // found returns the result as the check reported it, undoing any later change of its verdict from non-conformant or unknown to "blocked".
-func (c *CheckVerdict) found() *check.Result {
+func (c *CheckVerdict) found() *result.Result {
 	r := c.Result
 	switch {
-	case r.Verdict != check.Blocked:
+	case r.Verdict != result.Blocked:
 	case r.Failure != nil:
-		r.Verdict = check.NonConformant
+		r.Verdict = result.NonConformant
 	default:
-		r.Verdict = check.Unknown
+		r.Verdict = result.Unknown
 	}
 	return &r
 }
@@ -103,7 +103,7 @@ func (r *Report) findRootCauses() {
 	blocks := map[spec.ID]int{}
 	for i := range r.Requirements {
 		v := &r.Requirements[i]
-		if v.Verdict != check.Blocked {
+		if v.Verdict != result.Blocked {
 			continue
 		}
 		v.BlockedBy = union(by[v.ID])
@@ -112,7 +112,7 @@ func (r *Report) findRootCauses() {
 		}
 	}
 	for _, v := range r.Requirements {
-		if v.Verdict == check.NonConformant && !v.KnownDeviation {
+		if v.Verdict == result.NonConformant && !v.KnownDeviation {
 			r.Roots = append(r.Roots, Root{v.ID, blocks[v.ID]})
 		}
 	}

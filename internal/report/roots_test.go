@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -38,13 +38,13 @@ func newTestCatalogue(t *testing.T, levels map[spec.ID]spec.Level, buildsOn stri
 	return c
 }
 
-func withServiceCIDR(cidr string, r check.Result) check.Result {
+func withServiceCIDR(cidr string, r result.Result) result.Result {
 	r.ServiceCIDR = cidr
 	return r
 }
 
-func verdictsByRequirement(r *Report) map[spec.ID]check.Verdict {
-	got := map[spec.ID]check.Verdict{}
+func verdictsByRequirement(r *Report) map[spec.ID]result.Verdict {
+	got := map[spec.ID]result.Verdict{}
 	for _, v := range r.Requirements {
 		got[v.ID] = v.Verdict
 	}
@@ -55,44 +55,44 @@ const dependencyChainYAML = "- {because: x, requirements: [alloc-b], upon: [allo
 
 func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 	musts := map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}
-	red, unknown, green := check.NonConformant, check.Unknown, check.Conformant
+	red, unknown, green := result.NonConformant, result.Unknown, result.Conformant
 	excused := Expectations{Deviations: []Expectation{{Requirement: "alloc-a", Reason: "it does"}}}
 	blockedExcused := Expectations{Deviations: []Expectation{{Requirement: "alloc-b", Reason: "it does"}}}
-	interrupted := result("alloc-b", "x", unknown)
-	interrupted.Reason = check.Interrupted
-	markInterrupted(&interrupted)
+	interrupted := resultOf("alloc-b", "x", unknown)
+	interrupted.Reason = result.Interrupted
+	interrupted.MarkInterrupted()
 	for name, c := range map[string]struct {
 		levels       map[spec.ID]spec.Level
-		results      []check.Result
+		results      []result.Result
 		expectations Expectations
-		want         map[spec.ID]check.Verdict
+		want         map[spec.ID]result.Verdict
 		exit         int
 	}{
-		"all red": {results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", red), result("alloc-c", "x", red)},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": check.Blocked, "alloc-c": check.Blocked}, exit: 1},
-		"through one that is met": {results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", green), result("alloc-c", "x", red)},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": green, "alloc-c": check.Blocked}, exit: 1},
-		"unknown is blocked too": {results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", unknown)},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": check.Blocked}, exit: 1},
-		"interrupted is not": {results: []check.Result{result("alloc-a", "x", red), interrupted},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": unknown}, exit: 1},
-		"unknown does not block": {results: []check.Result{result("alloc-a", "x", unknown), result("alloc-b", "x", red)},
-			want: map[spec.ID]check.Verdict{"alloc-a": unknown, "alloc-b": red}, exit: 1},
-		"a known deviation does not block": {expectations: excused, results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", red)},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
-		"a known deviation is not blocked": {expectations: blockedExcused, results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", red)},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
+		"all red": {results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", red), resultOf("alloc-c", "x", red)},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked, "alloc-c": result.Blocked}, exit: 1},
+		"through one that is met": {results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", green), resultOf("alloc-c", "x", red)},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": green, "alloc-c": result.Blocked}, exit: 1},
+		"unknown is blocked too": {results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", unknown)},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked}, exit: 1},
+		"interrupted is not": {results: []result.Result{resultOf("alloc-a", "x", red), interrupted},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": unknown}, exit: 1},
+		"unknown does not block": {results: []result.Result{resultOf("alloc-a", "x", unknown), resultOf("alloc-b", "x", red)},
+			want: map[spec.ID]result.Verdict{"alloc-a": unknown, "alloc-b": red}, exit: 1},
+		"a known deviation does not block": {expectations: excused, results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", red)},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
+		"a known deviation is not blocked": {expectations: blockedExcused, results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", red)},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
 		"a SHOULD does not block a MUST": {levels: map[spec.ID]spec.Level{"alloc-a": spec.Should, "alloc-b": spec.Must, "alloc-c": spec.Must},
-			results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", red)},
-			want:    map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
+			results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", red)},
+			want:    map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
 		"a SHOULD blocks a SHOULD": {levels: map[spec.ID]spec.Level{"alloc-a": spec.Should, "alloc-b": spec.Should, "alloc-c": spec.Must},
-			results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", red), result("alloc-c", "x", green)},
-			want:    map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": check.Blocked, "alloc-c": green}, exit: 0},
-		"what is met elsewhere blocks only there": {results: []check.Result{withServiceCIDR("10.0.0.0/24", result("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", result("alloc-a", "x", green)),
-			withServiceCIDR("10.0.0.0/20", result("alloc-b", "x", red))},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
-		"what was not decided on the range blocks there": {results: []check.Result{withServiceCIDR("10.0.0.0/24", result("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", result("alloc-b", "x", red))},
-			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": check.Blocked}, exit: 1},
+			results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", red), resultOf("alloc-c", "x", green)},
+			want:    map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked, "alloc-c": green}, exit: 0},
+		"what is met elsewhere blocks only there": {results: []result.Result{withServiceCIDR("10.0.0.0/24", resultOf("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", resultOf("alloc-a", "x", green)),
+			withServiceCIDR("10.0.0.0/20", resultOf("alloc-b", "x", red))},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
+		"what was not decided on the range blocks there": {results: []result.Result{withServiceCIDR("10.0.0.0/24", resultOf("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", resultOf("alloc-b", "x", red))},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked}, exit: 1},
 	} {
 		levels := musts
 		if c.levels != nil {
@@ -110,11 +110,11 @@ func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 
 func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, dependencyChainYAML)
-	accepted := result("alloc-c", "x", check.NonConformant).WithOutcomes([]check.Outcome{
+	accepted := resultOf("alloc-c", "x", result.NonConformant).WithOutcomes([]result.Outcome{
 		{Requirement: "alloc-c", State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Observed: bug.Accepted}}}},
 	})
-	for between, want := range map[check.Verdict]check.Verdict{check.Conformant: check.NonConformant, check.NonConformant: check.Blocked} {
-		r := build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-b", "x", between), accepted})
+	for between, want := range map[result.Verdict]result.Verdict{result.Conformant: result.NonConformant, result.NonConformant: result.Blocked} {
+		r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), resultOf("alloc-b", "x", between), accepted})
 		if got := verdictsByRequirement(r)["alloc-c"]; got != want {
 			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
 		}
@@ -123,34 +123,34 @@ func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 
 func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
 	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n")
-	both := result("alloc-b", "x", check.NonConformant)
+	both := resultOf("alloc-b", "x", result.NonConformant)
 	both.Requirements = []spec.ID{"alloc-b", "alloc-c"}
-	r := build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), both})
-	if got := verdictsByRequirement(r); got["alloc-b"] != check.Blocked || got["alloc-c"] != check.NonConformant {
+	r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), both})
+	if got := verdictsByRequirement(r); got["alloc-b"] != result.Blocked || got["alloc-c"] != result.NonConformant {
 		t.Errorf("verdicts %v", got)
 	}
 	x := &r.Checks[slices.IndexFunc(r.Checks, func(x CheckVerdict) bool { return len(x.Requirements) == 2 })]
-	if x.Verdict != check.NonConformant || x.Violates("alloc-b") || !x.Violates("alloc-c") {
+	if x.Verdict != result.NonConformant || x.Violates("alloc-b") || !x.Violates("alloc-c") {
 		t.Errorf("%+v", x)
 	}
 	// If a check stops at a failed assertion, a requirement that it did not reach is blocked by the same root cause as that failure.
 	both.Failure.Violated, both.Failure.Undecided = []spec.ID{"alloc-b"}, []spec.ID{"alloc-c"}
-	r = build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), both})
-	if got := verdictsByRequirement(r); got["alloc-c"] != check.Blocked || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
+	r = build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), both})
+	if got := verdictsByRequirement(r); got["alloc-c"] != result.Blocked || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
 		t.Errorf("verdicts %v, roots %v", got, r.Roots)
 	}
 }
 
 func TestTheVerdictNamesTheRoots(t *testing.T) {
 	levels := map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must, "alloc-d": spec.Must}
-	red := func(ids ...spec.ID) (results []check.Result) {
+	red := func(ids ...spec.ID) (results []result.Result) {
 		for _, id := range ids {
-			results = append(results, result(id, "x", check.NonConformant))
+			results = append(results, resultOf(id, "x", result.NonConformant))
 		}
 		return results
 	}
-	for want, results := range map[string][]check.Result{
-		"":                              {result("alloc-a", "x", check.Conformant)},
+	for want, results := range map[string][]result.Result{
+		"":                              {resultOf("alloc-a", "x", result.Conformant)},
 		"1 requirement failed: alloc-b": red("alloc-b"),
 		"1 requirement failed, blocking 2 more: alloc-a":                      red("alloc-c", "alloc-b", "alloc-a"),
 		"2 requirements failed, blocking 1 more: alloc-b (blocks 1), alloc-d": red("alloc-c", "alloc-d", "alloc-b"),
@@ -170,7 +170,7 @@ func TestTheVerdictNamesTheRoots(t *testing.T) {
 
 func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	musts := map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}
-	r := build(newTestCatalogue(t, musts, dependencyChainYAML), Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-c", "x", check.NonConformant)})
+	r := build(newTestCatalogue(t, musts, dependencyChainYAML), Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), resultOf("alloc-c", "x", result.NonConformant)})
 	xml, err := r.JUnit()
 	if err != nil || !strings.Contains(string(xml), "probably because of alloc-a") || !strings.Contains(string(xml), `failures="2" errors="0" skipped="0"`) {
 		t.Errorf("%v\n%s", err, xml)
@@ -188,7 +188,7 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, x := range read.Checks {
-		if x.found().Verdict != check.NonConformant {
+		if x.found().Verdict != result.NonConformant {
 			t.Errorf("%s was found %s", x.Check, x.found().Verdict)
 		}
 	}
@@ -216,10 +216,10 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 			}
 			buildsOn += fmt.Sprintf("- {because: x, requirements: [%s], upon: [%s]}\n", ids[max(a, b)], ids[min(a, b)])
 		}
-		var results []check.Result
+		var results []result.Result
 		run := Run{}
 		for i := range 12 {
-			r := result(ids[rng.IntN(8)], fmt.Sprint("c", i), []check.Verdict{check.Conformant, check.NonConformant, check.NonConformant, check.Unknown, check.NotApplicable}[rng.IntN(5)])
+			r := resultOf(ids[rng.IntN(8)], fmt.Sprint("c", i), []result.Verdict{result.Conformant, result.NonConformant, result.NonConformant, result.Unknown, result.NotApplicable}[rng.IntN(5)])
 			if other := ids[rng.IntN(8)]; other != r.Requirements[0] && rng.IntN(2) == 0 {
 				r.Requirements = append(r.Requirements, other)
 				if r.Failure != nil && rng.IntN(2) == 0 {
@@ -244,12 +244,12 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 		for _, x := range blocked.Checks {
 			for id, by := range x.BlockedBy {
 				for _, root := range by {
-					if got[root] != check.NonConformant {
+					if got[root] != result.NonConformant {
 						t.Fatalf("seed %d: %s is blocked by %s, which is %s", seed, id, root, got[root])
 					}
 				}
 			}
-			if x.Verdict == check.Blocked && x.KnownDeviation != nil {
+			if x.Verdict == result.Blocked && x.KnownDeviation != nil {
 				t.Fatalf("seed %d: a known deviation is blocked", seed)
 			}
 		}
@@ -264,12 +264,12 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 func TestWhatACheckDidNotComeToDoesNotGoBackToItself(t *testing.T) {
 	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-x": spec.Must},
 		"- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: x, requirements: [alloc-a], upon: [alloc-x]}\n")
-	both := withServiceCIDR("10.0.0.0/20", result("alloc-b", "x", check.NonConformant))
+	both := withServiceCIDR("10.0.0.0/20", resultOf("alloc-b", "x", result.NonConformant))
 	both.Requirements = []spec.ID{"alloc-b", "alloc-a"}
 	both.Failure.Violated, both.Failure.Undecided = []spec.ID{"alloc-b"}, []spec.ID{"alloc-a"}
-	r := build(c, Run{}, []check.Result{
-		withServiceCIDR("10.0.0.0/24", result("alloc-x", "x", check.NonConformant)), withServiceCIDR("10.0.0.0/20", result("alloc-x", "x", check.Conformant)),
-		withServiceCIDR("10.0.0.0/24", result("alloc-a", "x", check.NonConformant)), both,
+	r := build(c, Run{}, []result.Result{
+		withServiceCIDR("10.0.0.0/24", resultOf("alloc-x", "x", result.NonConformant)), withServiceCIDR("10.0.0.0/20", resultOf("alloc-x", "x", result.Conformant)),
+		withServiceCIDR("10.0.0.0/24", resultOf("alloc-a", "x", result.NonConformant)), both,
 	})
 	if line := r.RootsLine(); line != "2 requirements failed, blocking 1 more: alloc-x (blocks 1), alloc-b" {
 		t.Errorf("%s\n%+v", line, r.Checks)

@@ -11,8 +11,9 @@ import (
 	"k8s.io/kube-openapi/pkg/validation/validate"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/timeline"
 )
 
 // TestReportFollowsItsSchema validates a report with every field set against docs/report.schema.json, which forbids unknown fields.
@@ -24,16 +25,16 @@ func TestReportFollowsItsSchema(t *testing.T) {
 	must := requirement(t, spec.Must)
 	known := Expectation{Requirement: must, Check: "*: x", Versions: ">=1.31", ProxyMode: "ipvs", Class: spec.DeviationBug, Reason: "r", Source: "s", Link: "l", Expires: "2999-01-01"}
 	passing := Expectation{Requirement: must, Check: "*: a", Reason: "r"}
-	full := result(must, "a", check.Conformant)
+	full := resultOf(must, "a", result.Conformant)
 	full.Suite = "proxy" // so that the report has a time to consistency
-	full.ServiceCIDR, full.Evidence, full.Convergence = "10.96.0.0/24", []check.Evidence{{Name: "n", Value: "v", Addresses: &check.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: []int{17, 3}, Concurrent: 1}}}, []check.Convergence{{What: "w", Seconds: 1}}
-	full.Evidence = append(full.Evidence, check.Evidence{Name: "n", Value: "v", Timeline: &check.Timeline{
-		Marks: []check.Mark{{At: 1, What: "w"}}, LanesLeftOut: 1, MarksLeftOut: 1,
-		Lanes: []check.Lane{{Client: "c", To: "t", Segments: []check.Segment{{To: 1.5, Answered: map[string]int{"a": 1}, Otherwise: map[string]int{"dropped": 1}}}}},
+	full.ServiceCIDR, full.Evidence, full.Convergence = "10.96.0.0/24", []result.Evidence{{Name: "n", Value: "v", Addresses: &result.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: []int{17, 3}, Concurrent: 1}}}, []result.Convergence{{What: "w", Seconds: 1}}
+	full.Evidence = append(full.Evidence, result.Evidence{Name: "n", Value: "v", Timeline: &timeline.Timeline{
+		Marks: []timeline.Mark{{At: 1, What: "w"}}, LanesLeftOut: 1, MarksLeftOut: 1,
+		Lanes: []timeline.Lane{{Client: "c", To: "t", Segments: []timeline.Segment{{To: 1.5, Answered: map[string]int{"a": 1}, Otherwise: map[string]int{"dropped": 1}}}}},
 	}})
-	full.Omitted, full.Untested = []check.Omission{{Path: "p", Reason: "r", TestedBy: "t"}}, []check.Gap{{Requirement: spec.AllocUnique, Reason: "r", TestedBy: "t"}}
-	failed := result(must, "x", check.NonConformant)
-	failed.Failure.Cases = []check.CaseSeen{{Clients: "pod a", To: []string{"10.96.0.1:80/TCP"}, Expected: "e", Observed: "o"}}
+	full.Omitted, full.Untested = []result.Omission{{Path: "p", Reason: "r", TestedBy: "t"}}, []result.Gap{{Requirement: spec.AllocUnique, Reason: "r", TestedBy: "t"}}
+	failed := resultOf(must, "x", result.NonConformant)
+	failed.Failure.Cases = []result.CaseSeen{{Clients: "pod a", To: []string{"10.96.0.1:80/TCP"}, Expected: "e", Observed: "o"}}
 	data, err := json.Marshal(Build(Run{
 		Submitter:    &Submitter{Organization: "o", Project: "p", Version: "v", URL: "https://example.com", Contact: []string{"@a"}},
 		SuiteVersion: "devel", Started: time.Now(), Duration: time.Second, Seed: 1, Planned: 9, Interrupted: true, Ended: []EndedProgram{{Program: "proxy-node-1", How: "exit status 2", Log: "logs/proxy-node-1.log"}},
@@ -47,7 +48,7 @@ func TestReportFollowsItsSchema(t *testing.T) {
 			Components: map[string]string{"etcd": "3.6"}, Faults: []string{"f"},
 		},
 		Expectations: Expectations{Deviations: []Expectation{known, passing}},
-	}, []check.Result{full, failed, result(must, "c", check.Unknown), result(must, "d", check.NotApplicable)}))
+	}, []result.Result{full, failed, resultOf(must, "c", result.Unknown), resultOf(must, "d", result.NotApplicable)}))
 	if err != nil {
 		t.Fatal(err)
 	}

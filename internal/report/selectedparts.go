@@ -9,10 +9,10 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -58,7 +58,7 @@ func (r *Report) selectedParts(catalogue *spec.Catalogue) (parts []verdict.Part)
 	}
 	for _, suite := range union(suites) {
 		p := checksWhere(suitePartPrefix+suite, func(c *CheckVerdict) bool { return c.Suite == suite })
-		traffic := checksWhere(trafficPart, func(c *CheckVerdict) bool { return c.Suite == suite && c.Traffic && c.Verdict != check.NotApplicable })
+		traffic := checksWhere(trafficPart, func(c *CheckVerdict) bool { return c.Suite == suite && c.Traffic && c.Verdict != result.NotApplicable })
 		if len(traffic.Records) > 0 && !s.WithoutPods { // the suite's checks of controllers can pass although no packet was sent
 			p = traffic
 		}

@@ -5,20 +5,20 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // listedCheck returns a result of the first check of a requirement, under the name that the catalogue has.
-func listedCheck(id spec.ID, state verdict.State) check.Result {
-	r := check.Result{Suite: string(spec.Default().Get(id).Area), Check: string(id) + ": " + checkid.Listed()[id][0]}
-	return r.WithOutcomes([]check.Outcome{{Requirement: id, State: state, Evidence: "the cause"}})
+func listedCheck(id spec.ID, state verdict.State) result.Result {
+	r := result.Result{Suite: string(spec.Default().Get(id).Area), Check: string(id) + ": " + checkid.Listed()[id][0]}
+	return r.WithOutcomes([]result.Outcome{{Requirement: id, State: state, Evidence: "the cause"}})
 }
 
 func TestEachSelectedPartNeedsADecidedResult(t *testing.T) {
-	type results = []check.Result
+	type results = []result.Result
 	api, band := listedCheck(spec.APIClusterIPImmutable, verdict.Held), listedCheck(spec.AllocBandOffsetFormula, verdict.LeftOut)
 	controller, noTraffic := listedCheck(spec.ProxyHairpin, verdict.Held), listedCheck(spec.ProxyClusterIPReachable, verdict.LeftOut)
 	controller.Check = "a check that needs no nodes"
@@ -52,10 +52,10 @@ func TestEachSelectedPartNeedsADecidedResult(t *testing.T) {
 
 func TestAMergeInheritsRequireCompleteFromItsShards(t *testing.T) {
 	var shards []ShardReport
-	for i, result := range []check.Result{listedCheck(spec.AllocUnique, verdict.Held), listedCheck(spec.AllocBandOffsetFormula, verdict.LeftOut)} {
+	for i, res := range []result.Result{listedCheck(spec.AllocUnique, verdict.Held), listedCheck(spec.AllocBandOffsetFormula, verdict.LeftOut)} {
 		s := &Selection{Shard: &Shard{Shard: candidate.Shard{Index: i + 1, Of: 2}, Checks: 2}}
 		run := Run{Candidate: candidate.Description{Implementation: "kubernetes"}, Selection: s, RequireComplete: true}
-		shards = append(shards, ShardReport{Report: Build(run, []check.Result{result})})
+		shards = append(shards, ShardReport{Report: Build(run, []result.Result{res})})
 	}
 	if merged, err := MergeShards(shards); err != nil || merged.ExitCode() != ExitUnknown {
 		t.Errorf("the merge is %+v, error %v", merged, err)

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Selection records what a run was asked to test, and which list of known deviations it used.
@@ -105,11 +105,11 @@ func (s *Selection) ofShard() bool { return s != nil && s.Shard != nil }
 // Verdicts that only a run or a group of requirements can have. Each replaces "conformant" where that would overstate the result.
 const (
 	// InPart is the verdict of a run that tested only some of the claimed requirements, and passed those.
-	InPart check.Verdict = "conformant-in-part"
+	InPart result.Verdict = "conformant-in-part"
 	// AsExpected is the verdict of a run whose failures are all known deviations, at least one of them from the user's expectations file.
-	AsExpected check.Verdict = "fails-as-expected"
+	AsExpected result.Verdict = "fails-as-expected"
 	// Unlisted is the verdict of a run in which a known deviation did not occur, so its entry must be removed from the expectations file.
-	Unlisted check.Verdict = "unexpected-pass"
+	Unlisted result.Verdict = "unexpected-pass"
 )
 
 // ownExcuses returns the number of failed requirements that are covered by entries of the user's expectations file.
@@ -117,7 +117,7 @@ func (r *Report) ownExcuses() int {
 	ids := map[spec.ID]bool{}
 	for _, c := range r.Checks {
 		for _, id := range c.Requirements {
-			if c.KnownDeviation != nil && c.KnownDeviation.Own && c.VerdictOn(id) == check.NonConformant {
+			if c.KnownDeviation != nil && c.KnownDeviation.Own && c.VerdictOn(id) == result.NonConformant {
 				ids[id] = true
 			}
 		}

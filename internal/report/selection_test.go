@@ -11,16 +11,16 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestListingAFailedShouldDoesNotWorsenTheVerdict(t *testing.T) {
 	must, should := requirement(t, spec.Must), requirement(t, spec.Should)
-	results := []check.Result{result(must, "a", check.Conformant), result(should, "b", check.NonConformant)}
+	results := []result.Result{resultOf(must, "a", result.Conformant), resultOf(should, "b", result.NonConformant)}
 	for _, listed := range [][]Expectation{nil, {{Requirement: should, Reason: "by design", Own: true}}} {
 		r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Planned: 2, Expectations: Expectations{Deviations: listed}, Selection: &Selection{Claimed: 2}}, results)
-		if r.Verdict != check.Conformant || r.ExitCode() != ExitConformant {
+		if r.Verdict != result.Conformant || r.ExitCode() != ExitConformant {
 			t.Errorf("with %d known deviations: %s, exit code %d", len(listed), r.Verdict, r.ExitCode())
 		}
 	}
@@ -28,29 +28,29 @@ func TestListingAFailedShouldDoesNotWorsenTheVerdict(t *testing.T) {
 
 func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 	must := requirement(t, spec.Must)
-	passes, fails := result(must, "a", check.Conformant), result(must, "a", check.NonConformant)
+	passes, fails := resultOf(must, "a", result.Conformant), resultOf(must, "a", result.NonConformant)
 	whole, part := &Selection{Claimed: 7}, &Selection{Claimed: 7, ClaimedSuites: []string{"invented"}, Focus: []string{"x"}, Unasked: []spec.ID{spec.AllocUnique, spec.AllocExhaustedRefused}}
 	excused := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does"}}}
 	own := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does", Own: true}}}
 	for name, c := range map[string]struct {
-		result       check.Result
+		result       result.Result
 		selection    *Selection
 		expectations Expectations
-		verdict      check.Verdict
+		verdict      result.Verdict
 		code         int
 		line         string
 	}{
-		"all":                                {passes, whole, Expectations{}, check.Conformant, 0, "conformant"},
+		"all":                                {passes, whole, Expectations{}, result.Conformant, 0, "conformant"},
 		"a part":                             {passes, part, Expectations{}, InPart, 0, "conformant in part, 1 of 3 requirements tested"},
-		"a part that fails":                  {fails, part, Expectations{}, check.NonConformant, 1, "non-conformant"},
-		"a published deviation":              {fails, whole, excused, check.Conformant, 0, "conformant except for 1 known deviation"},
+		"a part that fails":                  {fails, part, Expectations{}, result.NonConformant, 1, "non-conformant"},
+		"a published deviation":              {fails, whole, excused, result.Conformant, 0, "conformant except for 1 known deviation"},
 		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "non-conformant, as mine.yaml expects: 1 failed requirement outside the published known deviations"},
 		"an expected failure that passes":    {passes, whole, own, Unlisted, 1, "1 known deviation did not occur: update the list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := *c.selection
 			s.Expectations = "mine.yaml"
-			r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 1, Expectations: c.expectations, Selection: &s}, []check.Result{c.result})
+			r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 1, Expectations: c.expectations, Selection: &s}, []result.Result{c.result})
 			if r.Verdict != c.verdict || r.ExitCode() != c.code || r.VerdictLine() != c.line {
 				t.Errorf("%s, exit code %d, %q", r.Verdict, r.ExitCode(), r.VerdictLine())
 			}
@@ -67,9 +67,9 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 
 func TestFailuresAreListedWithTheCommandThatRunsThemAgain(t *testing.T) {
 	must := requirement(t, spec.Must)
-	matrix := result(must, "b", check.NonConformant)
+	matrix := resultOf(must, "b", result.NonConformant)
 	matrix.Failure.Message = "after this: x\nnot met within 30s\n  client  to\n  ✓  pod a  b  answered\n  ✗  pod c  d  refused   dropped\n"
-	r := Build(Run{Planned: 2}, []check.Result{result(must, "a", check.NonConformant), matrix, result(must, "c", check.Conformant)})
+	r := Build(Run{Planned: 2}, []result.Result{resultOf(must, "a", result.NonConformant), matrix, resultOf(must, "c", result.Conformant)})
 	var out strings.Builder
 	r.WriteFailures(&out, Palette{}, func(ids []string) string { return "run " + strings.Join(ids, ",") })
 	if text := out.String(); strings.Count(text, "FAILED  ") != 1 || !strings.Contains(text, "failed in 1 more check: b\n") || !strings.Contains(text, "Rerun     run "+string(must)+":?a\n") {

@@ -15,14 +15,14 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // shardsOf returns the reports of n shards of a run, as if read from files. shardOf assigns each result to a shard.
-func shardsOf(t fatalReporter, run Run, results []check.Result, n int, shardOf func(check.Result) int) (shards []ShardReport) {
+func shardsOf(t fatalReporter, run Run, results []result.Result, n int, shardOf func(result.Result) int) (shards []ShardReport) {
 	for i := range n {
-		mine := slices.DeleteFunc(slices.Clone(results), func(r check.Result) bool { return shardOf(r) != i })
+		mine := slices.DeleteFunc(slices.Clone(results), func(r result.Result) bool { return shardOf(r) != i })
 		part := run
 		part.Planned = len(mine)
 		selection := *run.Selection
@@ -48,7 +48,7 @@ type fatalReporter interface {
 }
 
 // randomRun generates a run with known deviations, and results that block each other.
-func randomRun(t *rapid.T) (Run, []check.Result) {
+func randomRun(t *rapid.T) (Run, []result.Result) {
 	all := spec.Default().Requirements
 	// Requirements that build on each other, so that some block others.
 	var ids []spec.ID
@@ -61,14 +61,14 @@ func randomRun(t *rapid.T) (Run, []check.Result) {
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
-	var results []check.Result
+	var results []result.Result
 	var deviations []Expectation
 	for _, id := range ids {
 		for k := range rapid.IntRange(1, 3).Draw(t, "checks") {
-			v := rapid.SampledFrom([]check.Verdict{check.Conformant, check.Conformant, check.NonConformant, check.Unknown, check.NotApplicable}).Draw(t, "verdict")
-			r := result(id, fmt.Sprint("check ", k), v)
+			v := rapid.SampledFrom([]result.Verdict{result.Conformant, result.Conformant, result.NonConformant, result.Unknown, result.NotApplicable}).Draw(t, "verdict")
+			r := resultOf(id, fmt.Sprint("check ", k), v)
 			r.Suite, r.Seconds = "proxy", float64(rapid.IntRange(0, 9).Draw(t, "seconds"))
-			r.Convergence = []check.Convergence{{What: "it", Seconds: r.Seconds / 7}}
+			r.Convergence = []result.Convergence{{What: "it", Seconds: r.Seconds / 7}}
 			if other := rapid.SampledFrom(ids).Draw(t, "other"); other != id {
 				r.Requirements = append(r.Requirements, other)
 			}
@@ -104,14 +104,14 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 		whole := Build(run, results)
 		n := rapid.IntRange(1, 5).Draw(t, "n")
 		choice := map[string]int{}
-		shards := shardsOf(t, run, results, n, func(r check.Result) int {
+		shards := shardsOf(t, run, results, n, func(r result.Result) int {
 			if _, before := choice[r.Check]; !before {
 				choice[r.Check] = rapid.IntRange(0, n-1).Draw(t, "shard")
 			}
 			return choice[r.Check]
 		})
 		for _, s := range shards {
-			if s.Verdict == check.Conformant || len(s.UnexpectedPasses) > 0 {
+			if s.Verdict == result.Conformant || len(s.UnexpectedPasses) > 0 {
 				t.Fatalf("a shard alone is %s, with expected failures that pass: %v", s.Verdict, s.UnexpectedPasses)
 			}
 		}
@@ -132,7 +132,7 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 			seen["passes"] = true
 		}
 	})
-	for _, what := range []string{"blocked", "passes", string(check.NonConformant), string(Unlisted)} {
+	for _, what := range []string{"blocked", "passes", string(result.NonConformant), string(Unlisted)} {
 		if !seen[what] {
 			t.Errorf("no run had %s: it showed nothing of that", what)
 		}
@@ -143,10 +143,12 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 // different shards.
 func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	must := requirement(t, spec.Must)
-	fixed := func(v check.Verdict) check.Result { return withServiceCIDR("10.97.0.0/28", result(must, "fixed", v)) }
-	clusters := map[string][]check.Result{
-		"10.96.0.0/24": {fixed(check.NotApplicable), result(must, "a", check.Conformant), result(must, "b", check.NonConformant)},
-		"10.97.0.0/28": {fixed(check.Conformant), result(must, "a", check.Conformant), result(must, "b", check.Conformant)},
+	fixed := func(v result.Verdict) result.Result {
+		return withServiceCIDR("10.97.0.0/28", resultOf(must, "fixed", v))
+	}
+	clusters := map[string][]result.Result{
+		"10.96.0.0/24": {fixed(result.NotApplicable), resultOf(must, "a", result.Conformant), resultOf(must, "b", result.NonConformant)},
+		"10.97.0.0/28": {fixed(result.Conformant), resultOf(must, "a", result.Conformant), resultOf(must, "b", result.Conformant)},
 	}
 	run := Run{
 		Started: time.Unix(1, 0), Duration: time.Second, Selection: &Selection{Expectations: "published"},
@@ -157,7 +159,7 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	mergeClusters := func(run Run, names ...string) *Report {
 		var parts []Part
 		for _, cidr := range []string{"10.96.0.0/24", "10.97.0.0/28"} {
-			mine := slices.DeleteFunc(slices.Clone(clusters[cidr]), func(r check.Result) bool {
+			mine := slices.DeleteFunc(slices.Clone(clusters[cidr]), func(r result.Result) bool {
 				return !slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(r.Check, ": "+name) })
 			})
 			of := run
@@ -177,7 +179,7 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 		t.Fatal(err)
 	}
 	whole := mergeClusters(run, "fixed", "a", "b")
-	if got, want := asJSON(merged), asJSON(whole); string(got) != string(want) || len(merged.Checks) != 5 || merged.Verdict != check.Conformant {
+	if got, want := asJSON(merged), asJSON(whole); string(got) != string(want) || len(merged.Checks) != 5 || merged.Verdict != result.Conformant {
 		t.Errorf("%s, %d checks: %s", merged.Verdict, len(merged.Checks), diffExcerpt(got, want)+", want "+diffExcerpt(want, got))
 	}
 }
@@ -185,7 +187,7 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 func threeShards(t *testing.T) []ShardReport {
 	t.Helper()
 	must := requirement(t, spec.Must)
-	results := []check.Result{result(must, "0", check.Conformant), result(must, "1", check.Conformant), result(must, "2", check.Conformant)}
+	results := []result.Result{resultOf(must, "0", result.Conformant), resultOf(must, "1", result.Conformant), resultOf(must, "2", result.Conformant)}
 	run := Run{
 		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Expectations: Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: none", Reason: "r"}}},
 		Candidate: candidate.Description{
@@ -194,7 +196,7 @@ func threeShards(t *testing.T) []ShardReport {
 		},
 		Selection: &Selection{Expectations: "published", Claimed: 9},
 	}
-	return shardsOf(t, run, results, 3, func(r check.Result) int { return int(r.Check[len(r.Check)-1] - '0') })
+	return shardsOf(t, run, results, 3, func(r result.Result) int { return int(r.Check[len(r.Check)-1] - '0') })
 }
 
 func TestShardsThatDoNotFitAreRefused(t *testing.T) {
@@ -250,7 +252,7 @@ func TestWhatDiffersFromPlaceToPlaceKeepsNoShardsApart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !r.Started.Equal(time.Unix(0, 0)) || r.Seconds != 10 || r.Verdict != check.Unknown || r.Ended[0].Log != "logs/shard-2/proxy-node-1.log" || r.Interrupted {
+	if !r.Started.Equal(time.Unix(0, 0)) || r.Seconds != 10 || r.Verdict != result.Unknown || r.Ended[0].Log != "logs/shard-2/proxy-node-1.log" || r.Interrupted {
 		t.Errorf("began %s, took %v s, is %s, ended %+v", r.Started, r.Seconds, r.Verdict, r.Ended)
 	}
 	if s[1].Report.Ended[0].Log != "logs/proxy-node-1.log" {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -67,7 +67,7 @@ func isEvidenceAgainst(behavior string, c bug.Facts) bool {
 func (r *Report) provesBandBoundaryWrong() bool {
 	return slices.ContainsFunc(r.failures(), func(f failure) bool {
 		return f.Requirement == spec.AllocBandOffsetFormula && f.knownDeviation() == nil &&
-			!slices.ContainsFunc(f.check.Outcomes, func(o check.Outcome) bool {
+			!slices.ContainsFunc(f.check.Outcomes, func(o result.Outcome) bool {
 				return o.Requirement == spec.AllocUpperBandFirst && o.State == verdict.Violated && o.Evidence == f.Evidence
 			})
 	})

@@ -5,14 +5,14 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // failureCoveredBy returns a failed result that a built-in entry covers.
-func failureCoveredBy(x *Expectation) check.Result {
-	r := result(x.Requirement, "a", check.NonConformant)
+func failureCoveredBy(x *Expectation) result.Result {
+	r := resultOf(x.Requirement, "a", result.NonConformant)
 	if x.Check != "" {
 		r.Check = strings.NewReplacer("*", "x", "?", "x").Replace(x.Check)
 	}
@@ -25,7 +25,7 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 	}
 	upstream, ipvs := kubeProxy(candidate.DefaultProxyMode), kubeProxy(candidate.IPVS)
 	other := candidate.Description{Implementation: "my-distribution", Version: "v1.37.1", DataPlane: candidate.Implementation{Name: "my-proxy", Version: "0.1.0"}}
-	excused := func(list func(*candidate.Description) (Expectations, error), what candidate.Description) func(check.Result) bool {
+	excused := func(list func(*candidate.Description) (Expectations, error), what candidate.Description) func(result.Result) bool {
 		expectations, err := list(&what)
 		if err != nil {
 			t.Fatal(err)
@@ -33,13 +33,13 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 		for i := range expectations.Deviations {
 			expectations.Deviations[i].Pattern = bug.Pattern{} // the test is only about which entries apply
 		}
-		return func(r check.Result) bool {
+		return func(r result.Result) bool {
 			c := NewLive(Run{Candidate: what, Expectations: expectations}).Judge(r)
 			return c.KnownDeviation != nil
 		}
 	}
 	byDefault, inIPVSMode, inIPVSRun := excused(PublishedExpectations, upstream), excused(PublishedExpectations, ipvs), excused(RunExpectations, ipvs)
-	alike := map[string]func(check.Result) bool{
+	alike := map[string]func(result.Result) bool{
 		"a certificate of Kubernetes": excused(CertificateExpectations, upstream), "a certificate of IPVS mode": excused(CertificateExpectations, ipvs),
 		"a certificate of another product": excused(CertificateExpectations, other), "a run of another product": excused(RunExpectations, other),
 	}
@@ -64,8 +64,8 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 
 func TestPassingWhatKubernetesFailsIsNotUnexpected(t *testing.T) {
 	list := Expectations{FailOnUnexpectedPass: true, Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "r", Universal: true}}}
-	r := Build(Run{Expectations: list}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)})
-	if r.Verdict != check.Conformant || len(r.ExpectationNotes) > 0 {
+	r := Build(Run{Expectations: list}, []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant)})
+	if r.Verdict != result.Conformant || len(r.ExpectationNotes) > 0 {
 		t.Errorf("%s, notes %q", r.Verdict, r.ExpectationNotes)
 	}
 }

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -18,24 +18,24 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 		}
 	}
 	var counts Summary
-	results := map[spec.ID][]check.Verdict{}
+	results := map[spec.ID][]result.Verdict{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		counts.Checks.add(c.Verdict, c.KnownDeviation != nil)
 		for _, id := range c.Requirements {
 			on := c.VerdictOn(id)
-			if c.For(id).KnownDeviation != nil && (on == check.NonConformant || on == check.Unknown) || c.Excused[id].Requirement != "" {
-				on = check.Verdict(verdict.Excused)
+			if c.For(id).KnownDeviation != nil && (on == result.NonConformant || on == result.Unknown) || c.Excused[id].Requirement != "" {
+				on = result.Verdict(verdict.Excused)
 			}
 			results[id] = append(results[id], on)
 		}
 	}
 	for _, v := range r.Requirements {
 		counts.Requirements.add(v.Verdict, v.KnownDeviation)
-		stored, of := check.Verdict(v.Words()), results[v.ID]
-		supported := slices.Contains(of, stored) || v.isUntestedOrInapplicable() || v.Verdict == check.Unknown && slices.Contains(of, check.NotJudged)
-		failed, unknown := slices.Contains(of, check.NonConformant), slices.Contains(of, check.Unknown)
-		require(supported && (!failed || stored == check.NonConformant) && (!unknown || v.Verdict != check.Conformant) && len(of) == v.Checks,
+		stored, of := result.Verdict(v.Words()), results[v.ID]
+		supported := slices.Contains(of, stored) || v.isUntestedOrInapplicable() || v.Verdict == result.Unknown && slices.Contains(of, result.NotJudged)
+		failed, unknown := slices.Contains(of, result.NonConformant), slices.Contains(of, result.Unknown)
+		require(supported && (!failed || stored == result.NonConformant) && (!unknown || v.Verdict != result.Conformant) && len(of) == v.Checks,
 			"the verdict of %s does not follow from its checks", v.ID)
 		require(catalogues.Version(r.Catalogue) == 0 || v.Level == catalogue.Get(v.ID).Level, "%s has another level in the catalogue", v.ID)
 	}
@@ -43,23 +43,23 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 	counts.Requirements.NotJudged += len(r.verdictsWithoutResults())
 	require(counts == r.Summary, "field summary does not count the stored verdicts")
 
-	agrees := func(stored check.Verdict, includes func(*RequirementVerdict) bool) bool {
-		has := func(verdicts ...check.Verdict) bool {
+	agrees := func(stored result.Verdict, includes func(*RequirementVerdict) bool) bool {
+		has := func(verdicts ...result.Verdict) bool {
 			return slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool {
 				return v.Level == spec.Must && !v.KnownDeviation && slices.Contains(verdicts, v.Verdict) && includes(&v)
 			})
 		}
-		return (!has(check.NonConformant) || stored == check.NonConformant) && (!has(check.Unknown, check.Blocked) || verdict.Verdict(stored).ExitCode() != ExitConformant)
+		return (!has(result.NonConformant) || stored == result.NonConformant) && (!has(result.Unknown, result.Blocked) || verdict.Verdict(stored).ExitCode() != ExitConformant)
 	}
 	for _, p := range r.Profiles {
-		supported := map[check.Verdict]bool{
-			check.Conformant: p.MustsOwed() == 0, check.NonConformant: p.Requirements.Unexcused()+p.Requirements.Blocked > 0,
-			check.Unknown: p.Requirements.Unknown > 0, check.Blocked: p.Requirements.Blocked > 0, InPart: true, AsExpected: true, check.NotJudged: true,
+		supported := map[result.Verdict]bool{
+			result.Conformant: p.MustsOwed() == 0, result.NonConformant: p.Requirements.Unexcused()+p.Requirements.Blocked > 0,
+			result.Unknown: p.Requirements.Unknown > 0, result.Blocked: p.Requirements.Blocked > 0, InPart: true, AsExpected: true, result.NotJudged: true,
 		}
 		require(supported[p.Verdict] && agrees(p.Verdict, func(v *RequirementVerdict) bool { return r.countsToward(p.Profile, v) }), "the verdict of profile %s does not follow from its requirements", p.Profile)
 	}
 	failed := slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.Failure != nil && c.KnownDeviation == nil })
-	require(agrees(r.Verdict, func(*RequirementVerdict) bool { return true }) && (failed || r.Verdict != check.NonConformant), "field verdict does not follow from the requirements")
+	require(agrees(r.Verdict, func(*RequirementVerdict) bool { return true }) && (failed || r.Verdict != result.NonConformant), "field verdict does not follow from the requirements")
 	require(r.ExitCode() == verdict.Verdict(r.Verdict).ExitCode(), "field exitCode does not follow from the verdict")
 	return problems
 }

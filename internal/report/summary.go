@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // summaryRow is one row of the summary that ends a run's output and starts its reports. Label is a translation key.
@@ -107,7 +107,7 @@ func (r *Report) failureItems() (items []summaryItem) {
 		items = append(items, item)
 	}
 	for _, v := range r.Results() {
-		if v.Verdict == check.NonConformant && !v.KnownDeviation && !reported[v.ID] {
+		if v.Verdict == result.NonConformant && !v.KnownDeviation && !reported[v.ID] {
 			items = append(items, summaryItem{Text: idWithLevel(v.ID), Anchor: string(v.ID)})
 		}
 	}
@@ -132,7 +132,7 @@ func idWithLevel(id spec.ID) words.Phrase {
 
 // blockedItems returns one summary item for each failure that left other requirements inconclusive, with the number of those requirements.
 func (r *Report) blockedItems() (items []summaryItem) {
-	blocked := slices.DeleteFunc(r.Results(), func(v RequirementVerdict) bool { return v.Verdict != check.Unknown || len(v.BlockedBy) == 0 })
+	blocked := slices.DeleteFunc(r.Results(), func(v RequirementVerdict) bool { return v.Verdict != result.Unknown || len(v.BlockedBy) == 0 })
 	cause := func(v RequirementVerdict) string { return formatIDList(v.BlockedBy) }
 	for _, g := range sortLargestFirst(groupBy(blocked, cause)) {
 		items = append(items, summaryItem{Text: words.Say("list", words.Count("n-requirements", len(g)), words.Say("because-of", cause(g[0])))})
@@ -157,7 +157,7 @@ func (r *Report) inconclusiveItems() []summaryItem {
 	if n := r.CutOff(); n > 0 {
 		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", n))})
 	}
-	for _, ids := range sortLargestFirst(groupBy(r.idsWithVerdict(check.Unknown), func(id spec.ID) string { return normalizeReason(r.whyInconclusive(id)) })) {
+	for _, ids := range sortLargestFirst(groupBy(r.idsWithVerdict(result.Unknown), func(id spec.ID) string { return normalizeReason(r.whyInconclusive(id)) })) {
 		undecided = append(undecided, summaryItem{Text: words.Say("labelled", formatIDList(ids), verbatim(r.whyInconclusive(ids[0]))), Anchor: string(ids[0])})
 	}
 	return slices.Concat(ended, truncateItems(maxSummaryItems, undecided), r.blockedItems())
@@ -165,14 +165,14 @@ func (r *Report) inconclusiveItems() []summaryItem {
 
 func (r *Report) whyInconclusive(id spec.ID) string {
 	for _, c := range r.checksOf(id) {
-		if c.VerdictOn(id) == check.Unknown {
+		if c.VerdictOn(id) == result.Unknown {
 			if c.Failure != nil {
 				return cmp.Or(c.alsoUnknown(id), "the check stopped at an earlier failure")
 			}
 			return c.Reason
 		}
 	}
-	return r.Why(id, check.Unknown)
+	return r.Why(id, result.Unknown)
 }
 
 // notApplicableItems gives the reasons why requirements do not apply, if that left the run with no MUST to test.
@@ -181,7 +181,7 @@ func (r *Report) notApplicableItems() (items []summaryItem) {
 		return nil
 	}
 	why := func(id spec.ID) string { return cmp.Or(r.whyNotApplicable(id), "not claimed") }
-	for _, ids := range sortLargestFirst(groupBy(r.idsWithVerdict(check.NotApplicable), why)) {
+	for _, ids := range sortLargestFirst(groupBy(r.idsWithVerdict(result.NotApplicable), why)) {
 		items = append(items, summaryItem{Text: words.Say("labelled", formatIDList(ids), verbatim(why(ids[0])))})
 	}
 	return truncateItems(maxSummaryItems, items)
@@ -207,13 +207,13 @@ func (r *Report) countItems() []summaryItem {
 
 // profileItems gives the results of the profiles that fail or are claimed by name.
 func (r *Report) profileItems() (items []summaryItem) {
-	for _, v := range []check.Verdict{check.NonConformant, check.Blocked, check.Unknown, AsExpected, check.NotJudged, InPart, check.Conformant} {
-		if v == check.NotJudged && r.Selection != nil && r.Selection.Partial() {
+	for _, v := range []result.Verdict{result.NonConformant, result.Blocked, result.Unknown, AsExpected, result.NotJudged, InPart, result.Conformant} {
+		if v == result.NotJudged && r.Selection != nil && r.Selection.Partial() {
 			continue // the user did not select the untested profiles
 		}
 		var names []words.Phrase
 		for _, p := range r.Profiles {
-			if p.Verdict == v && (v == check.NonConformant || r.Selection.names(string(p.Profile))) {
+			if p.Verdict == v && (v == result.NonConformant || r.Selection.names(string(p.Profile))) {
 				names = append(names, r.profileNameWithCaveat(&p))
 			}
 		}
@@ -228,7 +228,7 @@ func (r *Report) profileItems() (items []summaryItem) {
 func (r *Report) profileNameWithCaveat(p *ProfileVerdict) words.Phrase {
 	name, tested := verbatim(string(p.Profile)), p.Requirements.Conformant+p.Requirements.NonConformant
 	switch {
-	case p.Verdict != check.Conformant || !spec.IsOptional(string(p.Profile)):
+	case p.Verdict != result.Conformant || !spec.IsOptional(string(p.Profile)):
 	case p.Profile == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "none":
 		return words.Say("aside", name, words.Say("no-provider"))
 	case p.Requirements.NotJudged > 0:
@@ -287,7 +287,7 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 		c := &r.Checks[i]
 		for _, id := range c.Requirements {
 			x := c.For(id).KnownDeviation
-			if x == nil || !byID[id].KnownDeviation || c.VerdictOn(id) != check.NonConformant {
+			if x == nil || !byID[id].KnownDeviation || c.VerdictOn(id) != result.NonConformant {
 				continue
 			}
 			if kind, seen := kinds[id]; !seen || deviationKind(x) < kind {

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -19,14 +19,14 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 		{Requirement: spec.APIStatusConditionFields, Class: spec.DeviationIntended, Universal: true},
 		{Requirement: spec.ProxyAffinityTimeout, Class: spec.DeviationBug, ProxyMode: "ipvs"},
 	}}
-	results := []check.Result{
-		result(spec.AllocUnique, "a", check.Conformant), result(spec.AllocUpperBandFirst, "a", check.Conformant),
+	results := []result.Result{
+		resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.AllocUpperBandFirst, "a", result.Conformant),
 		notTestedResult(spec.AllocBandOffsetFormula, "a"), notTestedResult(spec.AllocRecordSurvivesRestart, "a"),
 	}
-	outside := check.Omission{Path: "external clients", Reason: "there are none", TestedBy: "--outside"}
-	results[0].Omitted, results[1].Omitted = []check.Omission{outside}, []check.Omission{{Path: "hosts", Reason: "they are forbidden"}, outside}
+	outside := result.Omission{Path: "external clients", Reason: "there are none", TestedBy: "--outside"}
+	results[0].Omitted, results[1].Omitted = []result.Omission{outside}, []result.Omission{{Path: "hosts", Reason: "they are forbidden"}, outside}
 	for _, x := range known.Deviations {
-		results = append(results, result(x.Requirement, "a", check.NonConformant))
+		results = append(results, resultOf(x.Requirement, "a", result.NonConformant))
 	}
 	what := plainCluster()
 	what.ProxyMode = "ipvs"
@@ -66,7 +66,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 
 func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
 	should := spec.APIStatusConditionFields
-	text := renderAllFormats(t, Build(Run{}, []check.Result{result(spec.AllocDuplicateRefused, "a", check.NonConformant), result(should, "b", check.NonConformant)}))["text"]
+	text := renderAllFormats(t, Build(Run{}, []result.Result{resultOf(spec.AllocDuplicateRefused, "a", result.NonConformant), resultOf(should, "b", result.NonConformant)}))["text"]
 	for _, want := range []string{
 		"verdict: non-conformant, 1 of 1 tested MUST requirement failed (exit code 1)\n", "conflicts          failed: alloc-duplicate-refused\n",
 		"alloc-duplicate-refused (MUST): ", string(should) + " (SHOULD, which does not fail the run): ", "failed: core",
@@ -105,15 +105,15 @@ func TestEveryBehaviorNamesRequirements(t *testing.T) {
 }
 
 func TestEachServiceCIDRIsPictured(t *testing.T) {
-	allocated := func(name string, v check.Verdict, cidr string, offsets ...int) check.Result {
-		r := result(spec.AllocDynamicAssigned, name, v)
-		r.Evidence = []check.Evidence{{Addresses: &check.Addresses{ServiceCIDR: cidr, Offsets: offsets}}}
+	allocated := func(name string, v result.Verdict, cidr string, offsets ...int) result.Result {
+		r := resultOf(spec.AllocDynamicAssigned, name, v)
+		r.Evidence = []result.Evidence{{Addresses: &result.Addresses{ServiceCIDR: cidr, Offsets: offsets}}}
 		return r
 	}
-	r := Build(Run{}, []check.Result{
-		allocated("few", check.Conformant, "10.96.0.0/24", 100), allocated("more", check.Conformant, "10.96.0.0/24", 17, 254, 1, 2, 16),
-		allocated("passed", check.Conformant, "10.96.0.0/16", 300, 400), allocated("failed", check.NonConformant, "10.96.0.0/16", 256),
-		allocated("small", check.Conformant, "10.96.0.0/29", 6),
+	r := Build(Run{}, []result.Result{
+		allocated("few", result.Conformant, "10.96.0.0/24", 100), allocated("more", result.Conformant, "10.96.0.0/24", 17, 254, 1, 2, 16),
+		allocated("passed", result.Conformant, "10.96.0.0/16", 300, 400), allocated("failed", result.NonConformant, "10.96.0.0/16", 256),
+		allocated("small", result.Conformant, "10.96.0.0/29", 6),
 	})
 	var got []string
 	for _, p := range r.cidrPictures() {
@@ -142,10 +142,10 @@ func TestTriggersOmitThePremise(t *testing.T) {
 }
 
 func TestALongObservationStaysOutOfTheSummary(t *testing.T) {
-	failed := result(spec.AllocUnique, "a", check.NonConformant)
+	failed := resultOf(spec.AllocUnique, "a", result.NonConformant)
 	outcomes := failed.Recorded()
 	outcomes[0].Observations = []verdict.Case{{Observed: verdict.Observation{Text: strings.Repeat("kubectl ", 70)}}}
-	faces := renderAllFormats(t, Build(runStartedAt(1), []check.Result{failed.WithOutcomes(outcomes)}))
+	faces := renderAllFormats(t, Build(runStartedAt(1), []result.Result{failed.WithOutcomes(outcomes)}))
 	top, _, _ := strings.Cut(faces["html"], `id="h-scope"`)
 	if strings.Contains(faces["text"], "kubectl") || !strings.Contains(top, "kubectl kubectl") {
 		t.Errorf("want the observation only among the failures, which precede the scope; the summary is:\n%s", faces["text"])

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -101,7 +101,7 @@ func (r *Report) untestedGroups() (all []*untestedGroup) {
 	}
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].Omitted {
-			if r.Checks[i].passedOrFailed() && o.TestedBy != check.ByUnrestricted { // leave out the paths that the cluster forbids; see admissionRestrictionItems
+			if r.Checks[i].passedOrFailed() && o.TestedBy != result.ByUnrestricted { // leave out the paths that the cluster forbids; see admissionRestrictionItems
 				group(o.TestedBy, o.Reason).checkCountByPath[o.Path]++
 			}
 		}
@@ -113,7 +113,7 @@ func (r *Report) untestedGroups() (all []*untestedGroup) {
 }
 
 // partlyTestedOutcomes returns, for each MUST requirement that passed but was tested only in part, an outcome that says what was not tested.
-func (r *Report) partlyTestedOutcomes() (all []check.Outcome) {
+func (r *Report) partlyTestedOutcomes() (all []result.Outcome) {
 	left, exact := r.ByID(), map[spec.ID]bool{}
 	for _, o := range r.outcomesIn(verdict.Held) {
 		exact[o.Requirement] = true

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result/timeline"
 )
 
 // timelinePicture shows which backend answered which client during a check. It has a row (lane) for each client, and a column from each change to the next.
@@ -63,10 +63,10 @@ const (
 )
 
 // newTimelinePicture lays out a timeline, which must be valid.
-func newTimelinePicture(t *check.Timeline) *timelinePicture {
+func newTimelinePicture(t *timeline.Timeline) *timelinePicture {
 	marks := t.Marks
 	if len(marks) == 0 {
-		marks = []check.Mark{{What: "–"}}
+		marks = []timeline.Mark{{What: "–"}}
 	}
 	p := &timelinePicture{Caption: words.Say("timeline-of-clients"), Height: laneHeight * len(t.Lanes)}
 	width := 100 / float64(len(marks))
@@ -83,7 +83,7 @@ func newTimelinePicture(t *check.Timeline) *timelinePicture {
 		places[l.To] = true
 		lane := timelineLane{Client: l.Client, To: l.To, Y: i*laneHeight + laneTextHeight, BoxY: i*laneHeight + laneTextHeight + 4, Cells: make([]string, len(marks))}
 		for k := range marks {
-			var in []check.Segment
+			var in []timeline.Segment
 			for _, s := range l.Segments {
 				if s.After == k {
 					in = append(in, s)
@@ -117,7 +117,7 @@ type probeResult struct {
 }
 
 // probeResultsOf returns the probe results in one time span of a timeline, backends first and sorted by name, and the count of each result.
-func probeResultsOf(s *check.Segment) (all []probeResult, probes map[probeResult]int) {
+func probeResultsOf(s *timeline.Segment) (all []probeResult, probes map[probeResult]int) {
 	probes = map[probeResult]int{}
 	for i, counts := range []map[string]int{s.Answered, s.Otherwise} {
 		for _, name := range slices.SortedFunc(maps.Keys(counts), compareNamesNumerically) {
@@ -134,7 +134,7 @@ func compareNamesNumerically(a, b string) int {
 }
 
 // legendOf assigns each backend a letter and a CSS class. Failed probes are marked with a cross.
-func legendOf(lanes []check.Lane) map[probeResult]legendEntry {
+func legendOf(lanes []timeline.Lane) map[probeResult]legendEntry {
 	seen := map[probeResult]bool{}
 	for _, l := range lanes {
 		for i := range l.Segments {
@@ -161,7 +161,7 @@ func legendOf(lanes []check.Lane) map[probeResult]legendEntry {
 }
 
 // columnTimeSpans returns the times of the first and last probe in each column.
-func columnTimeSpans(lanes []check.Lane, columns int) (begin, end []float64) {
+func columnTimeSpans(lanes []timeline.Lane, columns int) (begin, end []float64) {
 	begin, end = make([]float64, columns), make([]float64, columns)
 	seen := make([]bool, columns)
 	for _, l := range lanes {
@@ -177,7 +177,7 @@ func columnTimeSpans(lanes []check.Lane, columns int) (begin, end []float64) {
 }
 
 // layOutBoxes places one client's time spans in a column, to scale but with a minimum width. If no time passed, they get equal widths.
-func layOutBoxes(segments []check.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timelineBox) {
+func layOutBoxes(segments []timeline.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timelineBox) {
 	n := len(segments)
 	if n == 0 {
 		return nil
@@ -213,7 +213,7 @@ func layOutBoxes(segments []check.Segment, legend map[probeResult]legendEntry, x
 }
 
 // segmentsText describes the results of segments as text, with their times unless there is only one instant.
-func segmentsText(segments []check.Segment) string {
+func segmentsText(segments []timeline.Segment) string {
 	var texts []string
 	for i := range segments {
 		s := &segments[i]

@@ -9,20 +9,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/timeline"
 )
 
 // largestTimeline returns a timeline with the maximum number of lanes, marks and segments that a run records.
-func largestTimeline() *check.Timeline {
-	t := &check.Timeline{LanesLeftOut: 8}
+func largestTimeline() *timeline.Timeline {
+	t := &timeline.Timeline{LanesLeftOut: 8}
 	for i := range 12 {
-		t.Marks = append(t.Marks, check.Mark{At: float64(i), What: fmt.Sprintf("externalTrafficPolicy becomes Local, and that is change %d", i)})
+		t.Marks = append(t.Marks, timeline.Mark{At: float64(i), What: fmt.Sprintf("externalTrafficPolicy becomes Local, and that is change %d", i)})
 	}
 	for i := range 24 {
-		lane := check.Lane{Client: fmt.Sprintf("outside by node-1 (address %d)", i+1), To: fmt.Sprintf("172.30.1.%d:31081/TCP", i)}
+		lane := timeline.Lane{Client: fmt.Sprintf("outside by node-1 (address %d)", i+1), To: fmt.Sprintf("172.30.1.%d:31081/TCP", i)}
 		for k := range 10 {
-			lane.Segments = append(lane.Segments, check.Segment{After: k, From: float64(k), To: float64(k) + 0.1234, Answered: map[string]int{"app-1": 12, "app-2": 9, "app-3": 11}})
+			lane.Segments = append(lane.Segments, timeline.Segment{After: k, From: float64(k), To: float64(k) + 0.1234, Answered: map[string]int{"app-1": 12, "app-2": 9, "app-3": 11}})
 		}
 		t.Lanes = append(t.Lanes, lane)
 	}
@@ -30,17 +31,17 @@ func largestTimeline() *check.Timeline {
 }
 
 // policyChangeTimeline returns a timeline with two clients, in which a Service's policy becomes Local and traffic is briefly unanswered.
-func policyChangeTimeline() *check.Timeline {
-	return &check.Timeline{
-		Marks: []check.Mark{{At: 0, What: "the Service is created"}, {At: 2, What: "internalTrafficPolicy becomes Local"}},
-		Lanes: []check.Lane{
-			{Client: "pod client-1", To: "10.96.0.7:80/TCP", Segments: []check.Segment{
+func policyChangeTimeline() *timeline.Timeline {
+	return &timeline.Timeline{
+		Marks: []timeline.Mark{{At: 0, What: "the Service is created"}, {At: 2, What: "internalTrafficPolicy becomes Local"}},
+		Lanes: []timeline.Lane{
+			{Client: "pod client-1", To: "10.96.0.7:80/TCP", Segments: []timeline.Segment{
 				{After: 0, From: 0, To: 1, Answered: map[string]int{"app-2": 1, "app-10": 3}},
 				{After: 1, From: 2, To: 2.5, Answered: map[string]int{"app-10": 4}},
 				{After: 1, From: 2.5, To: 2.501, Otherwise: map[string]int{"dropped": 1}},
 				{After: 1, From: 3, To: 4, Answered: map[string]int{"app-2": 4}},
 			}},
-			{Client: "host of node-2", To: "10.96.0.7:80/TCP", Segments: []check.Segment{{After: 1, From: 3, To: 3, Answered: map[string]int{"app-2": 1}}}},
+			{Client: "host of node-2", To: "10.96.0.7:80/TCP", Segments: []timeline.Segment{{After: 1, From: 3, To: 3, Answered: map[string]int{"app-2": 1}}}},
 		},
 	}
 }
@@ -82,7 +83,7 @@ func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
 
 // Whatever a timeline holds, no box leaves its column, covers another one, or is too narrow to be seen.
 func TestBoxesStayInTheirColumn(t *testing.T) {
-	for _, timeline := range []*check.Timeline{policyChangeTimeline(), largestTimeline(), crowdedTimeline(0), crowdedTimeline(1e-9), crowdedTimeline(1e9)} {
+	for _, timeline := range []*timeline.Timeline{policyChangeTimeline(), largestTimeline(), crowdedTimeline(0), crowdedTimeline(1e-9), crowdedTimeline(1e9)} {
 		p := newTimelinePicture(timeline)
 		width := 100 / float64(len(p.Columns))
 		for i, l := range p.Lanes {
@@ -102,10 +103,10 @@ func TestBoxesStayInTheirColumn(t *testing.T) {
 }
 
 // crowdedTimeline returns a timeline with forty segments in one of two columns. Segment i starts at apart*i*i seconds.
-func crowdedTimeline(apart float64) *check.Timeline {
-	t := &check.Timeline{Marks: []check.Mark{{What: "a"}, {What: "b"}}, Lanes: []check.Lane{{Client: "c", To: "t"}}}
+func crowdedTimeline(apart float64) *timeline.Timeline {
+	t := &timeline.Timeline{Marks: []timeline.Mark{{What: "a"}, {What: "b"}}, Lanes: []timeline.Lane{{Client: "c", To: "t"}}}
 	for i := range 40 {
-		s := check.Segment{After: 1, From: apart * float64(i*i), Answered: map[string]int{fmt.Sprint("app-", i): 1}}
+		s := timeline.Segment{After: 1, From: apart * float64(i*i), Answered: map[string]int{fmt.Sprint("app-", i): 1}}
 		s.To = s.From
 		t.Lanes[0].Segments = append(t.Lanes[0].Segments, s)
 	}
@@ -113,9 +114,9 @@ func crowdedTimeline(apart float64) *check.Timeline {
 }
 
 func TestTheTimelineOnThePageIsWellFormedAndSaysTheSameInWords(t *testing.T) {
-	passed := result(requirement(t, spec.Must), "a", check.Conformant)
-	passed.Evidence = []check.Evidence{{Name: "who answered whom", Value: "v", Timeline: policyChangeTimeline()}}
-	page, err := Build(Run{Planned: 1}, []check.Result{passed}).HTML()
+	passed := resultOf(requirement(t, spec.Must), "a", result.Conformant)
+	passed.Evidence = []result.Evidence{{Name: "who answered whom", Value: "v", Timeline: policyChangeTimeline()}}
+	page, err := Build(Run{Planned: 1}, []result.Result{passed}).HTML()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,11 +147,11 @@ func TestTheTimelineOnThePageIsWellFormedAndSaysTheSameInWords(t *testing.T) {
 }
 
 func TestATimelineThatIsNotSoundContradictsItsReport(t *testing.T) {
-	passed := result(requirement(t, spec.Must), "a", check.Conformant)
+	passed := resultOf(requirement(t, spec.Must), "a", result.Conformant)
 	timeline := policyChangeTimeline()
 	timeline.Lanes[0].Segments[1].After = 7
-	passed.Evidence = []check.Evidence{{Timeline: timeline}}
-	if problems := Build(Run{Planned: 1}, []check.Result{passed}).Problems(); len(problems) != 1 || !strings.Contains(problems[0].Error(), "follows mark 8 of 2") {
+	passed.Evidence = []result.Evidence{{Timeline: timeline}}
+	if problems := Build(Run{Planned: 1}, []result.Result{passed}).Problems(); len(problems) != 1 || !strings.Contains(problems[0].Error(), "follows mark 8 of 2") {
 		t.Errorf("%v", problems)
 	}
 }

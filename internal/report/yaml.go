@@ -6,8 +6,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // yamlReport is report.yaml. It follows the layout of Gateway API conformance reports, which reviewers already know.
@@ -22,7 +22,7 @@ type yamlReport struct {
 	Scope            string            `json:"scope"`
 	Implementation   Submitter         `json:"implementation"`
 	Judged           testedEnvironment `json:"judged"`
-	Verdict          check.Verdict     `json:"verdict"`
+	Verdict          result.Verdict    `json:"verdict"`
 	Sentence         string            `json:"sentence"`
 	Profiles         []profileEntry    `json:"profiles"`
 	Declarations     map[string]string `json:"declarations,omitempty"`
@@ -65,16 +65,16 @@ type extendedResult struct {
 }
 
 // addFeature lists an optional feature by its verdict, which is empty if it is not claimed or does not apply.
-func (e *extendedResult) addFeature(name spec.Profile, v check.Verdict) {
+func (e *extendedResult) addFeature(name spec.Profile, v result.Verdict) {
 	list := &e.Unsupported
 	switch v {
-	case check.Conformant, InPart:
+	case result.Conformant, InPart:
 		list = &e.Supported
-	case check.NonConformant, AsExpected:
+	case result.NonConformant, AsExpected:
 		list = &e.FailedFeatures
-	case check.Unknown, check.Blocked:
+	case result.Unknown, result.Blocked:
 		list = &e.UndecidedFeatures
-	case check.NotJudged:
+	case result.NotJudged:
 		list = &e.Untested
 	}
 	*list = append(*list, string(name))
@@ -97,13 +97,13 @@ func (s *profileResult) add(v *RequirementVerdict) {
 	switch {
 	case v.Level == spec.Must && v.OutOfScope:
 		s.OutOfScope = append(s.OutOfScope, v.ID)
-	case v.Level == spec.Must && v.Verdict == check.NotJudged:
+	case v.Level == spec.Must && v.Verdict == result.NotJudged:
 		s.NotJudged = append(s.NotJudged, v.ID)
 	case v.Level != spec.Must || v.isUntestedOrInapplicable() || v.KnownDeviation:
 		s.Statistics.Skipped++
-	case v.Verdict == check.Conformant:
+	case v.Verdict == result.Conformant:
 		s.Statistics.Passed++
-	case v.Verdict == check.Unknown:
+	case v.Verdict == result.Unknown:
 		s.Undecided = append(s.Undecided, v.ID)
 	default:
 		s.Statistics.Failed++
@@ -145,7 +145,7 @@ func (r *Report) YAML() ([]byte, error) {
 			out.Declarations[string(name)] = value
 		}
 	}
-	features, verdicts := &extendedResult{}, map[spec.Profile]check.Verdict{}
+	features, verdicts := &extendedResult{}, map[spec.Profile]result.Verdict{}
 	claim := r.claim(catalogue)
 	for i := range r.Requirements {
 		v := &r.Requirements[i]
@@ -168,7 +168,7 @@ func (r *Report) YAML() ([]byte, error) {
 		switch {
 		case spec.IsOptional(string(v.Profile)):
 			features.add(&v)
-			verdicts[v.Profile] = check.NotJudged
+			verdicts[v.Profile] = result.NotJudged
 		case at >= 0:
 			out.Profiles[at].Core.add(&v)
 		}
@@ -191,7 +191,7 @@ func (r *Report) YAML() ([]byte, error) {
 		entry := &out.Profiles[i]
 		entry.Core.setResult()
 		incomplete := func(p ProfileVerdict) bool {
-			return string(p.Profile) == entry.Name && p.Verdict != check.Conformant
+			return string(p.Profile) == entry.Name && p.Verdict != result.Conformant
 		}
 		if entry.Core.Result == "success" && slices.ContainsFunc(standings, incomplete) {
 			entry.Core.Result = "partial"

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	checkrunner "github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
@@ -54,7 +55,7 @@ func TestEachLeakFailsItsOwnRequirement(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = implementation.Close(context.Background()) })
 		turns = append(turns, checkrunner.Turn{Only: map[string]bool{checkid.Name(spec.AllocUnique, name): true}, Options: checkrunner.Options{
-			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e check.Event) {
+			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e result.Event) {
 				if e.Result == nil {
 					return
 				}

@@ -6,10 +6,11 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/bands"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -165,9 +166,9 @@ func (s skippedCheck) lacksCapability() bool {
 	}
 	// On several clusters, the report lists their combined capabilities. So one cluster, such as one without nodes, may still have lacked this one.
 	if c.Has(missing) && len(s.cidrsByCheck[s.check.Name]) > 1 && slices.Contains(s.check.Needs, spec.DataPlane) {
-		return s.acceptUnverified(check.NotApplicableWithout(&candidate.Description{}, missing))
+		return s.acceptUnverified(result.NotApplicableWithout(&candidate.Description{}, missing))
 	}
-	return !c.Has(missing) && check.NotApplicableWithout(c, missing)
+	return !c.Has(missing) && result.NotApplicableWithout(c, missing)
 }
 
 // requirementPrefixByDeclaration maps each behavior that an implementation can declare to the ID prefix of the requirements it can exempt.
@@ -221,7 +222,7 @@ func (s skippedCheck) hasInvalidCIDRs() bool {
 
 func (s skippedCheck) cidrHasNoBands() bool {
 	p, ok := s.cidrInReason()
-	return s.acceptUnverified(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
+	return s.acceptUnverified(ok && s.check.Suite == string(spec.Allocation) && bands.Of(p).Offset == 0)
 }
 
 func (s skippedCheck) mayNeedUnsupportedFeatureGates() bool {

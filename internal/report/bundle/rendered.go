@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // verdictPatterns maps each rendered file to a pattern that extracts the overall verdict, whichever release wrote the file.
@@ -65,9 +65,9 @@ func compareJUnit(data []byte, r *report.Report) error {
 			return fmt.Errorf("no valid test case for check %q", c.DisplayName())
 		}
 		id, _, _ := strings.Cut(c.Check, ": ") // compare only the ID in the name, which stays even if the check moves to another requirement
-		same := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, check.DisplayName("", c.ServiceCIDR)) &&
-			(got.Outcome == nil) == (c.Verdict == check.Conformant)
-		if same && c.Verdict == check.NotApplicable {
+		same := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, result.DisplayName("", c.ServiceCIDR)) &&
+			(got.Outcome == nil) == (c.Verdict == result.Conformant)
+		if same && c.Verdict == result.NotApplicable {
 			same = stripControlCharacters(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == stripControlCharacters(c.Reason)
 		}
 		if !same {

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
@@ -44,7 +44,7 @@ func VerifyResults(r *report.Report) (findings, notes []string) {
 		return a.findings, nil
 	}
 	for _, feature := range r.Candidate.Unserved {
-		if a.claim.ListsFeature(feature) || !slices.Contains(check.ProbedFeatures(), feature) {
+		if a.claim.ListsFeature(feature) || !slices.Contains(verdict.ProbedFeatures(), feature) {
 			a.addFinding("feature %s was left out as not served, but the claim requires it", feature)
 		}
 	}
@@ -76,11 +76,11 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 	case !isEmptyOrContains(a.selection.ClaimedSuites, c.Suite):
 		a.addFinding("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
 	case a.Migrated(): // the other rules are those of the current revision
-	case c.Verdict == check.NotApplicable:
+	case c.Verdict == result.NotApplicable:
 		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.isSkipJustified(c, &d) }) {
 			a.addFinding("check %q is not applicable for a reason that does not follow from the claim: %s", c.DisplayName(), c.Reason)
 		}
-	case c.Verdict == check.Conformant && !slices.ContainsFunc(c.Requirements, a.claimsRequirement):
+	case c.Verdict == result.Conformant && !slices.ContainsFunc(c.Requirements, a.claimsRequirement):
 		a.addFinding("check %q passed, but the claim excludes it", c.DisplayName())
 	case c.Failure == nil && slices.ContainsFunc(c.Outcomes, a.isWronglyInapplicable):
 		a.addFinding("check %q calls a claimed requirement not applicable", c.DisplayName())
@@ -98,7 +98,7 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 }
 
 // isWronglyInapplicable reports whether an outcome calls a claimed requirement not applicable, although its check ran.
-func (a *resultVerifier) isWronglyInapplicable(o check.Outcome) bool {
+func (a *resultVerifier) isWronglyInapplicable(o result.Outcome) bool {
 	return o.State == verdict.Inapplicable && a.claimsRequirement(o.Requirement) && a.rejectionMessage(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
 
@@ -108,7 +108,7 @@ func (a *resultVerifier) hasDeclaredRequirements(declared []spec.ID, c *report.C
 	n := min(len(declared), len(c.Requirements))
 	return slices.Equal(declared, c.Requirements[:n]) && !slices.ContainsFunc(c.Requirements[n:], func(id spec.ID) bool {
 		failed := c.Failure != nil && c.Failure.Diagnosed && slices.Contains(c.Failure.Violated, id)
-		return !failed && c.Result.VerdictOn(id) != check.Unknown || a.index.Requirements.Get(id) == nil
+		return !failed && c.Result.VerdictOn(id) != result.Unknown || a.index.Requirements.Get(id) == nil
 	})
 }
 

@@ -11,21 +11,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 var rounds = flag.Int("rounds", 1, "how many random changes of each kind to try on each published bundle")
 
-var allVerdicts = []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable, report.InPart}
+var allVerdicts = []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotJudged, result.NotApplicable, report.InPart}
 
 func pickRandom[T any](rnd *rand.Rand, from []T) *T { return &from[rnd.IntN(len(from))] }
 
-func changeVerdict(rnd *rand.Rand, v *check.Verdict) {
+func changeVerdict(rnd *rand.Rand, v *result.Verdict) {
 	for old := *v; *v == old; {
 		*v = *pickRandom(rnd, allVerdicts)
 	}
@@ -53,7 +53,7 @@ var reportMutations = map[string]func(*rand.Rand, *report.Report){
 	"reason": func(rnd *rand.Rand, r *report.Report) {
 		var texts []*string
 		for i := range r.Checks {
-			if r.Checks[i].Verdict == check.NotApplicable {
+			if r.Checks[i].Verdict == result.NotApplicable {
 				texts = append(texts, &r.Checks[i].Reason)
 			}
 		}
@@ -148,9 +148,9 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 		"has no result":                func(r *report.Report) { r.Checks = slices.Delete(r.Checks, at, at+1) },
 		"different requirements":       func(r *report.Report) { r.Checks[at].Requirements = []spec.ID{spec.AllocUnique} },
 		"no published known deviation": func(r *report.Report) { r.Checks[at].KnownDeviation = &report.Expectation{Requirement: q.ID} },
-		"without violating":            func(r *report.Report) { r.Checks[at].Failure = &check.Failure{Violated: []spec.ID{spec.AllocUnique}} },
+		"without violating":            func(r *report.Report) { r.Checks[at].Failure = &result.Failure{Violated: []spec.ID{spec.AllocUnique}} },
 		"is out of scope for a reason": func(r *report.Report) {
-			r.Checks[at].Verdict, r.Checks[at].Failure, r.Checks[at].OutOfScope = check.NotJudged, nil, report.ComponentControl
+			r.Checks[at].Verdict, r.Checks[at].Failure, r.Checks[at].OutOfScope = result.NotJudged, nil, report.ComponentControl
 		},
 		"no published known deviation of " + string(q.ID): func(r *report.Report) {
 			r.Checks[at].KnownDeviation = &report.Expectation{Requirement: q.ID, Universal: true}
@@ -160,7 +160,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 	for _, why := range []verdict.Reason{"", verdict.Unclaimed, verdict.OtherVersion, verdict.NoCapability} {
 		edits["does not follow from the claim: because "+string(why)] = func(r *report.Report) {
 			c := &r.Checks[at]
-			c.Result = c.WithOutcomes([]check.Outcome{{Requirement: q.ID, State: verdict.Inapplicable, Reason: why, Evidence: "because " + string(why)}})
+			c.Result = c.WithOutcomes([]result.Outcome{{Requirement: q.ID, State: verdict.Inapplicable, Reason: why, Evidence: "because " + string(why)}})
 		}
 	}
 	for want, edit := range edits {
@@ -217,12 +217,12 @@ func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
 func TestAnEditedVerdictOfAMigratedReportIsRefused(t *testing.T) {
 	_, original := mustOpenBundle(t, "../../../reports/cilium/v1.20.2/ebpf-dsr/bundle.tar.gz")
 	for name, edit := range map[string]func(*report.Report){
-		"field verdict": func(r *report.Report) { r.Verdict = check.Conformant },
+		"field verdict": func(r *report.Report) { r.Verdict = result.Conformant },
 		"the verdict of profile": func(r *report.Report) {
-			r.Profiles[slices.IndexFunc(r.Profiles, func(p report.ProfileVerdict) bool { return p.Verdict == check.NonConformant })].Verdict = check.Conformant
+			r.Profiles[slices.IndexFunc(r.Profiles, func(p report.ProfileVerdict) bool { return p.Verdict == result.NonConformant })].Verdict = result.Conformant
 		},
 		"does not follow from its checks": func(r *report.Report) {
-			r.Requirements[slices.IndexFunc(r.Requirements, func(v report.RequirementVerdict) bool { return v.Verdict == check.NonConformant && !v.KnownDeviation })].Verdict = check.Conformant
+			r.Requirements[slices.IndexFunc(r.Requirements, func(v report.RequirementVerdict) bool { return v.Verdict == result.NonConformant && !v.KnownDeviation })].Verdict = result.Conformant
 			r.Summary.Requirements.NonConformant--
 			r.Summary.Requirements.Conformant++
 		},

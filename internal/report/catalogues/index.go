@@ -103,9 +103,10 @@ func Requirements(digest string) *spec.Catalogue {
 	return nil
 }
 
-// CurrentChecks returns the declared checks, keyed by name. If none are given, it returns the checks in the binary's own index, which is
+// CurrentChecks returns the declared checks, keyed by name. In a program without suites, it returns the checks in the binary's own index, which is
 // empty until `make generate` has written it.
-func CurrentChecks(declared []Check) map[string][]Check {
+func CurrentChecks() map[string][]Check {
+	declared := definition.Declared()
 	if _, err := fs.Stat(fixtures.Files, indexFileName(Version(publications.Digest()))); err == nil && len(declared) == 0 {
 		return Lookup(publications.Digest()).Checks
 	}

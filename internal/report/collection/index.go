@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // The names of generated files: the collection's index, and the badge next to each bundle.
@@ -57,7 +57,7 @@ func Index(all []Entry) (map[string][]byte, error) {
 		r := e.Report
 		n, musts := r.ResultCounts(), 0
 		for _, v := range r.Results() {
-			if v.Level == spec.Must && v.Verdict == check.NonConformant && !v.KnownDeviation {
+			if v.Level == spec.Must && v.Verdict == result.NonConformant && !v.KnownDeviation {
 				musts++
 			}
 		}

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -34,7 +34,7 @@ type Matrix struct {
 
 func (m *Matrix) resultText(row Row, column int) string {
 	v := row.Verdicts[column]
-	if v == string(check.Blocked) && column < len(m.results) {
+	if v == string(result.Blocked) && column < len(m.results) {
 		v = m.results[column][row.ID].Words()
 	} else if v == NotClaimed {
 		v = "not in the report"

@@ -4,13 +4,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/collection"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // earlierReports is the data of the page that lists reports of earlier catalogues, which cannot be compared with the current reports.
@@ -56,13 +56,13 @@ type resultSymbol struct {
 }
 
 func legendSymbols() []resultSymbol {
-	of := func(text string, v check.Verdict, meaning string) resultSymbol {
+	of := func(text string, v result.Verdict, meaning string) resultSymbol {
 		return resultSymbol{text, report.ClassOf(v), report.ProfileVerdict{Verdict: v}.Result(), meaning}
 	}
 	return []resultSymbol{
-		of("✓", check.Conformant, "means-passed"), of("◐", report.InPart, "means-in-part"), of("✗", check.NonConformant, "means-failed"),
-		of("≈", report.AsExpected, "means-known"), of("?", check.Unknown, "means-inconclusive"), of("○", check.NotJudged, "means-not-tested"),
-		of("–", check.NotApplicable, "means-not-applicable"),
+		of("✓", result.Conformant, "means-passed"), of("◐", report.InPart, "means-in-part"), of("✗", result.NonConformant, "means-failed"),
+		of("≈", report.AsExpected, "means-known"), of("?", result.Unknown, "means-inconclusive"), of("○", result.NotJudged, "means-not-tested"),
+		of("–", result.NotApplicable, "means-not-applicable"),
 	}
 }
 
@@ -93,9 +93,9 @@ func newComparison(entries []*collection.Entry) *comparison {
 		}
 		for _, p := range e.Report.Profiles {
 			if results[p.Profile] == nil {
-				results[p.Profile] = slices.Repeat([]resultSymbol{symbolOf(words.Result(check.NotApplicable))}, len(entries))
+				results[p.Profile] = slices.Repeat([]resultSymbol{symbolOf(words.Result(result.NotApplicable))}, len(entries))
 			}
-			if p.Verdict == check.Conformant && claimsPartOfProfile(e.Report, p.Profile) {
+			if p.Verdict == result.Conformant && claimsPartOfProfile(e.Report, p.Profile) {
 				p.Verdict = report.InPart
 			}
 			results[p.Profile][column] = symbolOf(p.Result())

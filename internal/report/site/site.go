@@ -17,12 +17,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/collection"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Start is the site's home page.
@@ -213,8 +213,8 @@ type failedRequirement struct {
 func reportRowOf(e *collection.Entry) reportRow {
 	o := e.Report.Overview()
 	class := report.ClassOf(o.Verdict)
-	if o.Reference || o.Verdict == check.Conformant && !o.Core {
-		class = report.ClassOf(check.NotApplicable) // show a neutral color, as the badge does: green is for real products that pass the core profile
+	if o.Reference || o.Verdict == result.Conformant && !o.Core {
+		class = report.ClassOf(result.NotApplicable) // show a neutral color, as the badge does: green is for real products that pass the core profile
 	}
 	return reportRow{
 		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: class, Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archivePath(e),

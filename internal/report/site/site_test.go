@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/collection"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // entryWithVerdicts returns a collection entry whose report gives these verdicts to the first requirements of the catalogue.
-func entryWithVerdicts(name, version string, verdicts ...check.Verdict) collection.Entry {
+func entryWithVerdicts(name, version string, verdicts ...result.Verdict) collection.Entry {
 	e := collection.Entry{Implementation: name, Version: version, Mode: "m", Report: &report.Report{}}
 	for i, v := range verdicts {
 		e.Report.Requirements = append(e.Report.Requirements, report.RequirementVerdict{ID: spec.Default().Requirements[i].ID, Verdict: v})
@@ -22,14 +22,14 @@ func entryWithVerdicts(name, version string, verdicts ...check.Verdict) collecti
 }
 
 const (
-	passed, failed, notApplicable = check.Conformant, check.NonConformant, check.NotApplicable
+	passed, failed, notApplicable = result.Conformant, result.NonConformant, result.NotApplicable
 )
 
 func TestOverviewBeginsWithWhatDiffersTheWorstFirst(t *testing.T) {
 	all := []collection.Entry{
-		entryWithVerdicts("a", "v1", passed, check.Unknown, passed, failed, failed),
+		entryWithVerdicts("a", "v1", passed, result.Unknown, passed, failed, failed),
 		entryWithVerdicts("b", "v1", passed, passed, notApplicable, passed, failed),
-		entryWithVerdicts("c", "v1", passed, passed, passed, passed, check.NotJudged),
+		entryWithVerdicts("c", "v1", passed, passed, passed, passed, result.NotJudged),
 	}
 	o := (&builder{newestEntries: newestEntries(all)}).buildOverview()
 	var got []string
@@ -65,12 +65,12 @@ func TestTimelineHasTheOldestVersionFirstAndOnlyWhatDiffers(t *testing.T) {
 }
 
 func TestOnlyTheNewestCatalogueIsCompared(t *testing.T) {
-	of := func(name string, v check.Verdict) collection.Entry {
-		r := check.Result{Check: string(spec.AllocUnique) + ": a", Requirements: []spec.ID{spec.AllocUnique}, Verdict: v}
+	of := func(name string, v result.Verdict) collection.Entry {
+		r := result.Result{Check: string(spec.AllocUnique) + ": a", Requirements: []spec.ID{spec.AllocUnique}, Verdict: v}
 		if v == failed {
-			r.Failure = &check.Failure{Message: "m"}
+			r.Failure = &result.Failure{Message: "m"}
 		}
-		return collection.Entry{Implementation: name, Report: report.Build(report.Run{}, []check.Result{r})}
+		return collection.Entry{Implementation: name, Report: report.Build(report.Run{}, []result.Result{r})}
 	}
 	all := []collection.Entry{of("a", passed), of("b", passed), of("c", failed)}
 	all[0].Report.Catalogue = "sha256:00"

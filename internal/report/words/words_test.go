@@ -10,9 +10,9 @@ import (
 	"testing/fstest"
 
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestWordsAreThereInEveryLanguage(t *testing.T) {
@@ -34,7 +34,7 @@ func TestWordsAreThereInEveryLanguage(t *testing.T) {
 }
 
 func TestEveryVerdictHasItsWord(t *testing.T) {
-	for _, v := range []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable} {
+	for _, v := range []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotJudged, result.NotApplicable} {
 		if !slices.Contains(Results, Result(v).Key) {
 			t.Errorf("%s has no word", v)
 		}

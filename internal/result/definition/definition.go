@@ -18,4 +18,11 @@ type Check struct {
 	NodePorts string `json:"nodePorts,omitempty"`
 	// Deepens lists requirements that this check only tests in more depth. A run may skip the check if other checks give them all a verdict.
 	Deepens []spec.ID `json:"deepens,omitempty"`
+
+	// The index of a catalogue does not store these. CanFail has the requirements, and those that the check may find broken in passing.
+	CanFail         []spec.ID `json:"-"`
+	Slow, Exploring bool      `json:"-"`
 }
+
+// Declared returns the checks of the suites that the program imports. Package check replaces it when it is linked.
+var Declared = func() []Check { return nil }

@@ -56,3 +56,8 @@ func (c *Claim) Allows(feature string, catalogue *spec.Catalogue) bool {
 func (c *Claim) Names(p spec.Profile) bool {
 	return slices.Contains(c.Profiles, p) || slices.Contains(c.Features, string(p))
 }
+
+// ProbedFeatures returns the features that FindUnserved can try.
+func ProbedFeatures() []string {
+	return []string{spec.FeatureExternalIPs, spec.FeatureLoadBalancer, spec.FeatureSourceRanges, spec.FeatureSCTP}
+}

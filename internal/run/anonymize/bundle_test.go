@@ -9,10 +9,10 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
@@ -21,14 +21,14 @@ import (
 func writeFailure(t *testing.T, what candidate.Description, from, to, address string) (dir, log string) {
 	t.Helper()
 	const message = "wrong backend"
-	result := check.Result{Suite: "proxy", Check: "proxy-tcp-forwarded: a kind of test", Failure: &check.Failure{Message: message}}.WithOutcomes([]check.Outcome{{
+	res := result.Result{Suite: "proxy", Check: "proxy-tcp-forwarded: a kind of test", Failure: &result.Failure{Message: message}}.WithOutcomes([]result.Outcome{{
 		Requirement: spec.ProxyTCPForwarded, State: verdict.Violated, Evidence: message,
 		Observations: []verdict.Case{{
 			Client: verdict.Place{Kind: verdict.FromPod, Name: from + "-client-1", Node: from}, Destination: verdict.Place{Kind: verdict.ToNodePort, Node: to, Address: address + ":30000"},
 			Observed: verdict.Observation{Results: []verdict.Tally{{Result: "answered", Backend: "backend-" + to + "-1", Node: to, Count: 1}}},
 		}},
 	}})
-	dir, r := t.TempDir(), report.Build(report.Run{Candidate: what, Selection: &report.Selection{}}, []check.Result{result})
+	dir, r := t.TempDir(), report.Build(report.Run{Candidate: what, Selection: &report.Selection{}}, []result.Result{res})
 	folder, err := report.OpenFolder(dir)
 	if err == nil {
 		_, err = folder.Finish(r)

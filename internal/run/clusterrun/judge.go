@@ -7,9 +7,10 @@ import (
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
@@ -22,7 +23,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 		if err != nil && !errors.Is(err, context.Canceled) {
 			r.printCleanupError(err)
 		}
-		return r.inconclusiveReport(i, check.Interrupted)
+		return r.inconclusiveReport(i, result.Interrupted)
 	}
 	if err != nil {
 		on := r.cidrs[i]
@@ -56,7 +57,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	}
 	preparing.Wait()
 	r.Bundle.AddCluster(ctx, kubeconfig.Source{Files: c.Kubeconfig}, outside)
-	result, err := r.testInChild(ctx, i, c.Cluster, outside, phase)
+	judged, err := r.testInChild(ctx, i, c.Cluster, outside, phase)
 	r.Bundle.AddCluster(ctx, kubeconfig.Source{Files: c.Kubeconfig}, outside)
 	r.cleanUpNowOrOnClose(ctx, func() {
 		var undoing sync.WaitGroup
@@ -68,15 +69,15 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	})
 	switch {
 	case ctx.Err() != nil && err == nil:
-		return result
+		return judged
 	case ctx.Err() != nil:
-		return r.inconclusiveReport(i, check.Interrupted)
+		return r.inconclusiveReport(i, result.Interrupted)
 	case err != nil:
 		return r.inconclusiveReport(i, r.exportLogsForError(ctx, i, c.Cluster, fmt.Errorf("cluster %s could not be tested: %w", c.Name, err)).Error())
-	case result.ExitCode() != report.ExitConformant:
-		fmt.Fprintln(r.Out, r.exportLogsForError(ctx, i, c.Cluster, fmt.Errorf("cluster %s: %s", c.Name, result.VerdictLine())))
+	case judged.ExitCode() != report.ExitConformant:
+		fmt.Fprintln(r.Out, r.exportLogsForError(ctx, i, c.Cluster, fmt.Errorf("cluster %s: %s", c.Name, judged.VerdictLine())))
 	}
-	return result
+	return judged
 }
 
 // exportLogsForError saves the cluster's logs, which deletion would lose, and returns the given error with the logs' location appended.
@@ -102,5 +103,5 @@ func discoverServiceCIDR(ctx context.Context, file string) (string, error) {
 
 // inconclusiveReport returns a report in which every check of the i-th cluster is inconclusive for the given reason.
 func (r *Run) inconclusiveReport(i int, reason string) *report.Report {
-	return report.UndecidedOn(schedule.Placed(r.units[i:i+1], false), !r.discoverCIDR, reason)
+	return pipeline.Undecided(schedule.Placed(r.units[i:i+1], false), !r.discoverCIDR, reason)
 }

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
@@ -23,17 +23,17 @@ const childModeVariable = "CLUSTERRUN_TEST_AS_JUDGE"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(childModeVariable) != "" {
-		os.Exit(runAsChild(os.Args[1], check.Verdict(os.Args[2])))
+		os.Exit(runAsChild(os.Args[1], result.Verdict(os.Args[2])))
 	}
 	os.Exit(leaktest.Run(m))
 }
 
-func runAsChild(dir string, verdict check.Verdict) int {
-	result := check.Result{Suite: "allocation", Check: "alloc-dynamic-assigned: x", Requirements: []spec.ID{spec.AllocDynamicAssigned}, Verdict: verdict}
-	if verdict == check.Unknown {
-		result.Reason = "it took too long"
+func runAsChild(dir string, verdict result.Verdict) int {
+	res := result.Result{Suite: "allocation", Check: "alloc-dynamic-assigned: x", Requirements: []spec.ID{spec.AllocDynamicAssigned}, Verdict: verdict}
+	if verdict == result.Unknown {
+		res.Reason = "it took too long"
 	}
-	r := report.Build(report.Run{Planned: 1}, []check.Result{result})
+	r := report.Build(report.Run{Planned: 1}, []result.Result{res})
 	folder, err := report.OpenFolder(dir)
 	if err == nil {
 		_, err = folder.Finish(r)
@@ -91,7 +91,7 @@ func serveReadyCluster(t *testing.T) (kubeconfig string) {
 func TestAClusterIsJudgedAndRemoved(t *testing.T) {
 	t.Setenv(childModeVariable, "1")
 	kubeconfig := serveReadyCluster(t)
-	for verdict, conformant := range map[check.Verdict]bool{check.Conformant: true, check.Unknown: false} {
+	for verdict, conformant := range map[result.Verdict]bool{result.Conformant: true, result.Unknown: false} {
 		t.Run(string(verdict), func(t *testing.T) {
 			p := &fakeProvider{kubeconfig: kubeconfig}
 			var out strings.Builder

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -43,7 +43,7 @@ type progress struct {
 	lastClusterHeading           string                     // heading of the cluster whose output was printed most recently
 	milestones                   milestones.Log
 	finishedCount                int
-	verdictCounts                map[check.Verdict]int
+	verdictCounts                map[result.Verdict]int
 	knownDeviationCount          int // number of checks with a known deviation; verdictCounts does not include them
 	// timeSpent is the time spent testing before testingSince. predictedTime is the time that the finished checks were predicted to take.
 	timeSpent, predictedTime       time.Duration
@@ -51,7 +51,7 @@ type progress struct {
 }
 
 func newProgress(out io.Writer, terminal bool, planned []pendingChecks, now func() time.Time) *progress {
-	return &progress{out: out, isTerminal: terminal, now: now, start: now(), pendingByCluster: planned, runningByCluster: map[int]*durations.Running{}, verdictCounts: map[check.Verdict]int{}}
+	return &progress{out: out, isTerminal: terminal, now: now, start: now(), pendingByCluster: planned, runningByCluster: map[int]*durations.Running{}, verdictCounts: map[result.Verdict]int{}}
 }
 
 // show displays the progress until the returned function is called.
@@ -126,7 +126,7 @@ func (p *progress) applyRecord(i int, r progressRecord) {
 			p.erase()
 			fmt.Fprint(p.out, lines)
 		}
-		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // skipped checks say nothing about the speed of the run
+		if r.Verdict != result.NotJudged && r.Verdict != result.NotApplicable { // skipped checks say nothing about the speed of the run
 			p.predictedTime += expected
 		}
 		if r.Known {
@@ -154,7 +154,7 @@ func (p *progress) timeLeft() time.Duration {
 
 func (p *progress) line(width int) string {
 	line := runner.ProgressLine{
-		Done: p.finishedCount, Total: p.finishedCount, Failed: p.verdictCounts[check.NonConformant], Known: p.knownDeviationCount, Unknown: p.verdictCounts[check.Unknown],
+		Done: p.finishedCount, Total: p.finishedCount, Failed: p.verdictCounts[result.NonConformant], Known: p.knownDeviationCount, Unknown: p.verdictCounts[result.Unknown],
 		Elapsed: p.now().Sub(p.start), Left: p.timeLeft(), Running: map[string]*runner.Activity{},
 	}
 	for _, w := range p.pendingByCluster {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
@@ -29,31 +29,31 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 		}
 		out.Reset()
 	}
-	finish := func(name string, verdict check.Verdict) {
-		result := check.Result{Check: name, Verdict: verdict}
-		child.Event(check.Event{Check: name, Result: &result})
-		child.Verdict(&report.CheckVerdict{Result: result})
+	finish := func(name string, verdict result.Verdict) {
+		res := result.Result{Check: name, Verdict: verdict}
+		child.Event(result.Event{Check: name, Result: &res})
+		child.Verdict(&report.CheckVerdict{Result: res})
 	}
 	expect("cluster 1/2, 0/5 checks, 0s, about 11 min left; waiting for the cluster")
 
 	p.markClusterBegun(0)
 	now = now.Add(10 * time.Minute) // cluster setup
-	child.Event(check.Event{Check: "a"})
+	child.Event(result.Event{Check: "a"})
 	now = now.Add(6 * time.Minute) // check a is overdue, so the run seems slow and the estimate grows by a factor of 11/9
-	child.Event(check.Event{Check: "b"})
-	finish("b", check.NonConformant)
+	child.Event(result.Event{Check: "b"})
+	finish("b", result.NonConformant)
 	expect("cluster 1/2, 1/5 checks, 1 failed, 16m0s, about 8 min left; running for 360 s: a")
 
 	p.markClusterEnded(0) // check a never gets a result
 	cluster = 1
 	p.markClusterBegun(1)
 	child.Planned(pendingChecks{"a": each, "b": 2 * each})
-	finish("c", check.NotApplicable) // c is not planned, so it does not count as done
-	finish("a", check.NotJudged)
+	finish("c", result.NotApplicable) // c is not planned, so it does not count as done
+	finish("a", result.NotJudged)
 	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left")
 
-	child.Event(check.Event{Check: "b"})
-	child.Event(check.Event{Check: "b", Step: &check.Step{Done: 1200, Total: 4094, Unit: "addresses"}})
+	child.Event(result.Event{Check: "b"})
+	child.Event(result.Event{Check: "b", Step: &result.Step{Done: 1200, Total: 4094, Unit: "addresses"}})
 	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left; 1,200 of 4,094 addresses: b")
 
 	p.markClusterEnded(1)

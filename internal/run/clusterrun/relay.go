@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
@@ -19,10 +19,10 @@ type progressRecord struct {
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
 	// Step, if set, reports the progress of a running check. The field Started then names that check.
-	Step *check.Step `json:"step,omitempty"`
+	Step *result.Step `json:"step,omitempty"`
 	// Check is the check.DisplayName of the check whose start, progress or verdict this record reports.
 	Check   string            `json:"check,omitempty"`
-	Verdict check.Verdict     `json:"verdict,omitempty"`
+	Verdict result.Verdict    `json:"verdict,omitempty"`
 	Known   bool              `json:"known,omitempty"`
 	Result  milestones.Result `json:"result,omitzero"`
 }
@@ -36,7 +36,7 @@ type Relay struct{ Out io.Writer }
 func (r Relay) Planned(checks map[string]time.Duration) { r.send(progressRecord{Planned: checks}) }
 
 // Event tells the parent that a check has started, made progress or stopped.
-func (r Relay) Event(e check.Event) {
+func (r Relay) Event(e result.Event) {
 	if e.Result == nil && e.Postponed == "" {
 		r.send(progressRecord{Started: e.DisplayName(), Check: e.DisplayName(), Step: e.Step})
 	} else {
@@ -46,7 +46,7 @@ func (r Relay) Event(e check.Event) {
 
 // Verdict sends the verdict of a check.
 func (r Relay) Verdict(v *report.CheckVerdict) {
-	r.send(progressRecord{Check: check.DisplayName(v.Check, v.ServiceCIDR), Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
+	r.send(progressRecord{Check: result.DisplayName(v.Check, v.ServiceCIDR), Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
 }
 
 func (r Relay) send(step progressRecord) {

@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/anonymize"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
@@ -161,16 +162,16 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	}
 	runClusters(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *readyCluster, err error, phase *serialPhase) {
 		r.progress.markClusterBegun(i)
-		result := r.testCluster(ctx, i, c, err, phase)
+		merged := r.testCluster(ctx, i, c, err, phase)
 		if err := redact.LogFiles(r.logsDir(i)); err != nil {
 			r.recordHarnessError(fmt.Errorf("remove credentials from the logs: %w", err))
 		}
 		r.progress.markClusterEnded(i)
-		parts[i].Report = result
+		parts[i].Report = merged
 		if r.multiCIDR {
 			parts[i].ServiceCIDR = r.cidrs[i]
 		}
-		if r.FailFast && result.Verdict == check.NonConformant {
+		if r.FailFast && merged.Verdict == result.NonConformant {
 			stop()
 		}
 	}, func(removing context.Context, c *readyCluster) {

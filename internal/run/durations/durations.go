@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
@@ -70,11 +71,11 @@ type Item struct {
 const smallestBandedCIDR = "10.96.0.0/27"
 
 // Key identifies the item on its cluster.
-func (i Item) Key() string { return check.DisplayName(i.Name, i.ServiceCIDR) }
+func (i Item) Key() string { return result.DisplayName(i.Name, i.ServiceCIDR) }
 
 // ID is like Key, but uses the check's short ID instead of its full name.
 func (i Item) ID() string {
-	return check.DisplayName(checkid.Of(i.Name), i.ServiceCIDR)
+	return result.DisplayName(checkid.Of(i.Name), i.ServiceCIDR)
 }
 
 // serverStartCost is the time that starting an extra API server adds to a run, because the startup takes CPU from the checks.

@@ -3,7 +3,7 @@ package durations
 import (
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
@@ -21,7 +21,7 @@ type Running struct {
 type runningCheck struct {
 	timePerCheckAtStart, expectedTime time.Duration
 	// firstStep and lastStep are the first and latest progress reports since the check's step count last restarted. firstStepAt is when firstStep arrived.
-	firstStep, lastStep check.Step
+	firstStep, lastStep result.Step
 	firstStepAt         time.Time
 	progressReportCount int
 }
@@ -47,7 +47,7 @@ func (r *Running) Start(name string, expected time.Duration, now time.Time) {
 }
 
 // Step records the progress of a running check.
-func (r *Running) Step(name string, s check.Step, now time.Time) {
+func (r *Running) Step(name string, s result.Step, now time.Time) {
 	c := r.checks[name]
 	if c == nil {
 		return

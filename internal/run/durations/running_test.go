@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestChecksThatStillRunDoNotSlowTheEstimate(t *testing.T) {
@@ -53,7 +53,7 @@ func TestTheEstimateFallsWithTheCountOfASlowCheck(t *testing.T) {
 	running.Start("fill", 4*time.Minute, start)
 	for second := range 13 * 60 {
 		spent := time.Duration(second) * time.Second
-		running.Step("fill", check.Step{Done: 5 * second, Total: 5 * 13 * 60}, start.Add(spent))
+		running.Step("fill", result.Step{Done: 5 * second, Total: 5 * 13 * 60}, start.Add(spent))
 		got, want := TimeLeft(24*time.Minute, 0, spent, start.Add(spent), &running), 33*time.Minute-spent
 		if second >= minReportsForRate && got.Round(time.Second) != want {
 			t.Fatalf("after %s: got %s, want %s", spent, got, want)
@@ -65,7 +65,7 @@ func TestTheEstimateIncludesALastLongWait(t *testing.T) {
 	var running Running
 	start := time.Now()
 	running.Start("idle", 30*time.Second, start)
-	running.Step("idle", check.Step{Wait: 200 * time.Second}, start)
+	running.Step("idle", result.Step{Wait: 200 * time.Second}, start)
 	if got := TimeLeft(30*time.Second, 0, time.Minute, start.Add(time.Minute), &running); got != 140*time.Second {
 		t.Errorf("got %s, want 2m20s", got)
 	}

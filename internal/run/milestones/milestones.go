@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
@@ -27,9 +27,9 @@ type Result struct {
 // ResultOf extracts the Result from a verdict. Known deviations and SHOULD requirements do not fail a behavior.
 func ResultOf(v *report.CheckVerdict) Result {
 	return Result{
-		Key: check.DisplayName(v.Check, v.ServiceCIDR), Failed: v.BrokenMusts(),
-		Tested: v.Verdict != check.NotJudged && v.Verdict != check.NotApplicable, Inconclusive: v.Effect == check.Unknown,
-		NotPassed: slices.DeleteFunc(slices.Clone(v.Requirements), func(id spec.ID) bool { return v.VerdictOn(id) == check.Conformant }),
+		Key: result.DisplayName(v.Check, v.ServiceCIDR), Failed: v.BrokenMusts(),
+		Tested: v.Verdict != result.NotJudged && v.Verdict != result.NotApplicable, Inconclusive: v.Effect == result.Unknown,
+		NotPassed: slices.DeleteFunc(slices.Clone(v.Requirements), func(id spec.ID) bool { return v.VerdictOn(id) == result.Conformant }),
 	}
 }
 

@@ -7,25 +7,25 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestAFeatureWithABugIsClaimedAndTheProxyIsNamed(t *testing.T) {
 	r := &report.Report{}
 	r.Candidate.Capabilities, r.Candidate.DataPlane = []spec.Capability{spec.DataPlane}, candidate.Implementation{Name: "my-proxy", Version: "1.20"}
-	add := func(id spec.ID, v check.Verdict) {
-		result := check.Result{Check: string(id) + ": " + string(v), Requirements: []spec.ID{id}, Verdict: v}
-		if v == check.NonConformant {
-			result.Failure = &check.Failure{Message: "no answer"}
+	add := func(id spec.ID, v result.Verdict) {
+		res := result.Result{Check: string(id) + ": " + string(v), Requirements: []spec.ID{id}, Verdict: v}
+		if v == result.NonConformant {
+			res.Failure = &result.Failure{Message: "no answer"}
 		}
-		r.Checks = append(r.Checks, report.CheckVerdict{Result: result})
+		r.Checks = append(r.Checks, report.CheckVerdict{Result: res})
 	}
-	add(spec.ProxyLoadBalancerReachable, check.Conformant)
-	add(spec.ProxyHealthCheckLocalEndpoints, check.Conformant)
-	add(spec.ProxyHealthCheckLocalEndpoints, check.NonConformant)
-	add(spec.ProxyExternalIPReachable, check.NonConformant)
+	add(spec.ProxyLoadBalancerReachable, result.Conformant)
+	add(spec.ProxyHealthCheckLocalEndpoints, result.Conformant)
+	add(spec.ProxyHealthCheckLocalEndpoints, result.NonConformant)
+	add(spec.ProxyExternalIPReachable, result.NonConformant)
 	var got struct {
 		Profiles  []string
 		DataPlane candidate.Implementation
@@ -40,10 +40,10 @@ func TestAFeatureWithABugIsClaimedAndTheProxyIsNamed(t *testing.T) {
 func TestWhatWorksIsClaimedUnlessItWouldCostTheCertificate(t *testing.T) {
 	r := &report.Report{}
 	r.Candidate.Capabilities, r.Candidate.ProxyMode = []spec.Capability{spec.KubeProxy}, "nftables"
-	for id, v := range map[spec.ID]check.Verdict{
-		spec.ProxyLoadBalancerReachable: check.NotJudged, spec.ProxyLoadBalancerFromCluster: check.Conformant, spec.ProxyUDPForwarded: check.Conformant,
+	for id, v := range map[spec.ID]result.Verdict{
+		spec.ProxyLoadBalancerReachable: result.NotJudged, spec.ProxyLoadBalancerFromCluster: result.Conformant, spec.ProxyUDPForwarded: result.Conformant,
 	} {
-		r.Checks = append(r.Checks, report.CheckVerdict{Result: check.Result{Check: string(id) + ": a", Requirements: []spec.ID{id}, Verdict: v}})
+		r.Checks = append(r.Checks, report.CheckVerdict{Result: result.Result{Check: string(id) + ": a", Requirements: []spec.ID{id}, Verdict: v}})
 	}
 	f := Read(r)
 	if want := []spec.Profile{spec.ProfileProxy, spec.ProfileNFTables, spec.FeatureLoadBalancer, spec.FeatureUDP}; !slices.Equal(f.Working, want) {

@@ -9,9 +9,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Findings is what `conformance init` observed about an implementation: which profiles work, and how it behaves where the specification leaves a choice.
@@ -132,7 +132,7 @@ func (f *Findings) dropMissingProfiles() {
 
 func hasEvidence(r *report.Report, name string) bool {
 	return slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool {
-		return slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == name })
+		return slices.ContainsFunc(c.Evidence, func(e result.Evidence) bool { return e.Name == name })
 	})
 }
 
@@ -169,7 +169,7 @@ func whyNotWorking(results []report.CheckVerdict) string {
 	switch {
 	case len(results) == 0:
 		return "not observed: no check ran"
-	case slices.ContainsFunc(results, func(c report.CheckVerdict) bool { return c.VerdictOn(c.Requirements[0]) == check.Conformant }):
+	case slices.ContainsFunc(results, func(c report.CheckVerdict) bool { return c.VerdictOn(c.Requirements[0]) == result.Conformant }):
 		return ""
 	case failure(true) != "":
 		return "failed: " + failure(true)

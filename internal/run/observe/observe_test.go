@@ -10,9 +10,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 )
@@ -31,7 +31,7 @@ func TestEveryValueOfEveryDeclarationIsObserved(t *testing.T) {
 	type trial struct {
 		name    string
 		want    map[spec.Declarable]string
-		results []check.Result
+		results []result.Result
 	}
 	var trials []*trial
 	var turns []runner.Turn
@@ -50,7 +50,7 @@ func TestEveryValueOfEveryDeclarationIsObserved(t *testing.T) {
 				one.want[spec.NodePortLoopback] = "not-served"
 			}
 			trials = append(trials, one)
-			turns = append(turns, runner.Turn{Options: runner.Options{Candidate: undeclaredCandidate{r}, Seed: 1, Sink: func(e check.Event) {
+			turns = append(turns, runner.Turn{Options: runner.Options{Candidate: undeclaredCandidate{r}, Seed: 1, Sink: func(e result.Event) {
 				if e.Result != nil {
 					one.results = append(one.results, *e.Result)
 				}

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -64,7 +65,7 @@ func observeInternalLocal(ctx context.Context, s *fixture) {
 
 func observeExternalLocal(ctx context.Context, s *fixture) {
 	if !s.Has(spec.ExternalClient) {
-		check.LeaveUnjudged(check.ByOutside, "there is no external client")
+		check.LeaveUnjudged(result.ByOutside, "there is no external client")
 	}
 	svc := s.createReachableService(ctx, withTypeNodePort)
 	at := func(node int) netip.AddrPort { return s.nodeAddr(node, svc.Spec.Ports[0].NodePort) }

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
@@ -36,7 +36,7 @@ type execution struct {
 	mu               sync.Mutex
 	schedule         *runSchedule // nil unless Target.Scheduled is true
 	milestones       milestones.Log
-	results          []check.Result
+	results          []result.Result
 	failedMusts      []spec.ID // failed MUST requirements, except known deviations
 	failedComponents []report.EndedProgram
 	leakedResources  candidate.Residue // resources leaked in the workers' in-process copies of the implementation
@@ -106,7 +106,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		t.Annotate(&run)
 	}
 	// A stopped run counts as interrupted only if some results are missing or were cut short.
-	incomplete := len(e.results) < p.Checks || slices.ContainsFunc(e.results, func(r check.Result) bool { return r.Interrupted() })
+	incomplete := len(e.results) < p.Checks || slices.ContainsFunc(e.results, func(r result.Result) bool { return r.Interrupted() })
 	run.Interrupted = incomplete && (running.Err() != nil || len(e.failedComponents) > 0)
 	switch {
 	case ctx.Err() != nil:
@@ -169,7 +169,7 @@ func (p *Plan) workerCount(tierDefault int) int {
 	return min(wanted, p.Checks)
 }
 
-func (e *execution) recordEvent(event check.Event) {
+func (e *execution) recordEvent(event result.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.runnableChecks[event.Check] {
@@ -227,7 +227,7 @@ func (e *execution) publishVerdict(w io.Writer, verdict *report.CheckVerdict) {
 		e.OnVerdict(verdict)
 	}
 	e.failedMusts = append(e.failedMusts, verdict.BrokenMusts()...)
-	if e.FailFast && verdict.Effect == check.NonConformant {
+	if e.FailFast && verdict.Effect == result.NonConformant {
 		e.stop(ErrFailFast)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -75,7 +75,7 @@ func (s *runSchedule) priorities(run *runner.Options, spareNodes int) map[string
 }
 
 // trackEvent records that a check has started, made progress or stopped.
-func (s *runSchedule) trackEvent(e check.Event) {
+func (s *runSchedule) trackEvent(e result.Event) {
 	switch {
 	case e.Step != nil:
 		s.running.Step(e.DisplayName(), *e.Step, time.Now())
@@ -86,12 +86,12 @@ func (s *runSchedule) trackEvent(e check.Event) {
 	}
 }
 
-func (s *runSchedule) markFinished(last *check.Result) {
-	key := check.DisplayName(last.Check, last.ServiceCIDR)
+func (s *runSchedule) markFinished(last *result.Result) {
+	key := result.DisplayName(last.Check, last.ServiceCIDR)
 	item := s.pendingItems[key]
 	delete(s.pendingItems, key)
 	s.remainingTime -= item.Time
-	if last.Verdict != check.NotJudged && last.Verdict != check.NotApplicable { // skipped checks say nothing about the speed of the run
+	if last.Verdict != result.NotJudged && last.Verdict != result.NotApplicable { // skipped checks say nothing about the speed of the run
 		s.completedTime += item.Time
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/util/redact"
 )
@@ -82,7 +82,7 @@ type Output struct {
 	// OnReport receives the report once it is written, before its summary is printed.
 	OnReport func(*report.Report)
 	// OnProgress, if set, replaces the built-in progress display. It receives each event.
-	OnProgress func(check.Event)
+	OnProgress func(result.Event)
 	// OnSchedule, if set, replaces the built-in estimate of the time left. It receives the expected time of each check that will run.
 	OnSchedule func(map[string]time.Duration)
 }

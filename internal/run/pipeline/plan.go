@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Plan is a validated run configuration, together with the checks that it selects.
@@ -31,7 +32,7 @@ type Plan struct {
 	// Placed yields each check and the Service CIDR shown in its result. It is set only if the checks have been assigned to clusters in advance.
 	Placed iter.Seq2[*check.Declaration, string]
 
-	resumedResults        []check.Result
+	resumedResults        []result.Result
 	expectations          report.Expectations
 	userSkipPatterns      []string  // the user's --skip patterns; Config.Skip also lists the checks that Config.Quick leaves out
 	otherCIDRRequirements []spec.ID // requirements with checks that need another Service CIDR

@@ -14,8 +14,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	_ "github.com/service-conformance/conformance/suites/allocation"
@@ -49,7 +49,7 @@ func TestThePreviewListsTheEffectsOfWhatRuns(t *testing.T) {
 func TestCertifyingLoadBalancersNeedsPermissionToProvisionThem(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
 		gap := ProfileGaps(new(describeDisposableCluster(allowed)), []string{"10.43.0.0/16"}, []spec.Profile{spec.ProfileDistribution, spec.FeatureLoadBalancer})[spec.FeatureLoadBalancer]
-		if allowed != (gap == "") || !allowed && !strings.Contains(gap, check.ByDisruptive) {
+		if allowed != (gap == "") || !allowed && !strings.Contains(gap, result.ByDisruptive) {
 			t.Errorf("allowed %t: %q", allowed, gap)
 		}
 		undeclared := describeDisposableCluster(allowed)
@@ -113,7 +113,7 @@ func TestChecksRequestNoMoreLoadBalancersThanTheyDeclare(t *testing.T) {
 	what := r.Describe()
 	what.Lacks = []spec.Capability{spec.OwnNodes, spec.ProxyConfiguration, spec.RestartControlPlane, spec.RestartControllers, spec.ProxyStops}
 	m, total := &loadBalancerCounter{Candidate: describedCandidate{r, what}}, 0
-	o := runner.Options{Candidate: m, Seed: 1, Sink: func(e check.Event) {
+	o := runner.Options{Candidate: m, Seed: 1, Sink: func(e result.Event) {
 		if e.Result != nil {
 			if m.peakCount > min(m.declaredCount, candidate.MaxLoadBalancers) {
 				t.Errorf("%s has %d load balancers, and declares %d", e.Check, m.peakCount, m.declaredCount)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // ErrAnotherRun means that the run cannot resume from Config.Earlier, because that report comes from a different run.
@@ -28,7 +28,7 @@ func (p *Plan) resume(t *Target, run *report.Run) (err error) {
 	run.Ended = slices.DeleteFunc(p.Earlier.Ended, func(e report.EndedProgram) bool { return e.Program == Access })
 	p.Done = map[string]bool{}
 	for i := range p.resumedResults {
-		p.Done[check.DisplayName(p.resumedResults[i].Check, p.resumedResults[i].ServiceCIDR)] = true
+		p.Done[result.DisplayName(p.resumedResults[i].Check, p.resumedResults[i].ServiceCIDR)] = true
 	}
 	p.Count()
 	fmt.Fprintf(p.Out, "resuming: %d results stand\n", len(p.resumedResults))

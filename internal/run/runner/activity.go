@@ -9,19 +9,19 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Activity is what a running check is doing. It is not a stable API.
 type Activity struct {
 	Started time.Time
 
-	lastProgress       check.Step
+	lastProgress       result.Step
 	waitStart, waitEnd time.Time
 }
 
 // Note records a progress step of the check.
-func (a *Activity) Note(s check.Step, now time.Time) {
+func (a *Activity) Note(s result.Step, now time.Time) {
 	if s.Wait > 0 {
 		a.waitStart, a.waitEnd = now, now.Add(s.Wait)
 	} else {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestTheLineMovesWithinACheck(t *testing.T) {
@@ -12,13 +12,13 @@ func TestTheLineMovesWithinACheck(t *testing.T) {
 	fill := &Activity{Started: now.Add(time.Second)}
 	line := ProgressLine{Done: 20, Total: 532, Known: 3, Left: 21 * time.Minute, Running: map[string]*Activity{"old": {Started: now}, "fill": fill}}
 	for _, c := range []struct {
-		step check.Step
+		step result.Step
 		want string
 	}{
-		{check.Step{Done: 1200, Total: 4094, Unit: "addresses"}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"},
-		{check.Step{Wait: 30 * time.Second}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"}, // the wait is already over
-		{check.Step{Done: 4094, Total: 4094}, "3 known to deviate, 0s, about 21 min left; running for 120 s: o…"},
-		{check.Step{Wait: 200 * time.Second}, "3 known to deviate, 0s, about 21 min left; waited 40 of 200 s: …"},
+		{result.Step{Done: 1200, Total: 4094, Unit: "addresses"}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"},
+		{result.Step{Wait: 30 * time.Second}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"}, // the wait is already over
+		{result.Step{Done: 4094, Total: 4094}, "3 known to deviate, 0s, about 21 min left; running for 120 s: o…"},
+		{result.Step{Wait: 200 * time.Second}, "3 known to deviate, 0s, about 21 min left; waited 40 of 200 s: …"},
 	} {
 		fill.Note(c.step, now)
 		now = now.Add(40 * time.Second)

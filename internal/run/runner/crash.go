@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -40,9 +41,9 @@ func (b batch) has(name string) bool {
 type supervision struct {
 	Options
 	// execute runs a batch. It sends no events to the sink after it returns.
-	execute func(ctx context.Context, b batch, sink check.Sink) error
+	execute func(ctx context.Context, b batch, sink result.Sink) error
 
-	crashingCheckResults  []check.Event
+	crashingCheckResults  []result.Event
 	unexplainedCrashCount int
 }
 
@@ -55,7 +56,7 @@ func (s *supervision) run(ctx context.Context) error {
 		if r := e.Result; unstable || s.unexplainedCrashCount > 0 { // the component also crashed without this check, so the check may not be to blame
 			outcomes := slices.Clone(r.Outcomes)
 			for i, o := range outcomes {
-				outcomes[i] = check.Outcome{Requirement: o.Requirement, State: verdict.Inconclusive, Evidence: r.Failure.Message}
+				outcomes[i] = result.Outcome{Requirement: o.Requirement, State: verdict.Inconclusive, Evidence: r.Failure.Message}
 			}
 			*r = r.WithOutcomes(outcomes)
 		}
@@ -98,7 +99,7 @@ func (s *supervision) findCrashCause(ctx context.Context, b batch, r *batchRun) 
 		s.crashingCheckResults = append(s.crashingCheckResults, r.crashResult())
 		return nil
 	}
-	s.Sink(check.Event{Check: fmt.Sprintf("%d checks", len(suspects)), Time: time.Now(), Postponed: "running them again to find the cause of a crash: " + r.crash.Error()})
+	s.Sink(result.Event{Check: fmt.Sprintf("%d checks", len(suspects)), Time: time.Now(), Postponed: "running them again to find the cause of a crash: " + r.crash.Error()})
 	before := len(s.crashingCheckResults) + s.unexplainedCrashCount
 	for half := range slices.Chunk(suspects, max(1, (len(suspects)+1)/2)) {
 		if err := s.runToCompletion(ctx, batch{Only: half}); err != nil || ctx.Err() != nil {
@@ -114,9 +115,9 @@ func (s *supervision) findCrashCause(ctx context.Context, b batch, r *batchRun) 
 
 // batchRun is one execution of a batch.
 type batchRun struct {
-	firstStartEvent check.Event     // the event that announced the start of the batch's first check
+	firstStartEvent result.Event    // the event that announced the start of the batch's first check
 	startedChecks   []string        // names of the checks that began
-	pendingResults  []check.Event   // results that a crash may still invalidate
+	pendingResults  []result.Event  // results that a crash may still invalidate
 	reportedChecks  map[string]bool // checks that finished well before any crash, and whose results went to the sink
 	crash           error
 }
@@ -126,8 +127,8 @@ func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, er
 	r := &batchRun{reportedChecks: map[string]bool{}}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
-	events, done := make(chan check.Event), make(chan error)
-	go func() { done <- s.execute(running, b, func(e check.Event) { events <- e }) }()
+	events, done := make(chan result.Event), make(chan error)
+	go func() { done <- s.execute(running, b, func(e result.Event) { events <- e }) }()
 	poll := time.NewTicker(50 * time.Millisecond)
 	defer poll.Stop()
 	var err error
@@ -166,9 +167,9 @@ func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, er
 }
 
 // crashResult returns the result event for a check that crashed a component while running alone. Only the check's first requirement fails.
-func (r *batchRun) crashResult() check.Event {
+func (r *batchRun) crashResult() result.Event {
 	e := r.firstStartEvent
-	e.Result = &check.Result{Check: e.Check, ServiceCIDR: e.ServiceCIDR}
+	e.Result = &result.Result{Check: e.Check, ServiceCIDR: e.ServiceCIDR}
 	if len(r.pendingResults) > 0 {
 		e.Result = r.pendingResults[0].Result
 	}
@@ -185,17 +186,17 @@ func (r *batchRun) crashResult() check.Event {
 
 // recordCrash records in r that the check crashed a component twice. It fails the check's first requirement, keeps other violations,
 // and marks the remaining requirements as not reached. The last argument lists the offending requests, if known.
-func recordCrash(r *check.Result, component, how string, commands []string) {
+func recordCrash(r *result.Result, component, how string, commands []string) {
 	message := "a component crashed during this check, and again when the check ran alone: " + how
 	c := verdict.Case{Subject: component, Expected: verdict.Observation{Text: "it stays up"}, Observed: verdict.Observation{Text: how}, Facts: bug.Facts{Observed: bug.Crash}}
 	if len(commands) > 0 {
 		c.Step = "sent " + strings.Join(commands, ", then ")
 	}
-	outcomes := slices.DeleteFunc(slices.Clone(r.Outcomes), func(o check.Outcome) bool { return o.State != verdict.Violated })
+	outcomes := slices.DeleteFunc(slices.Clone(r.Outcomes), func(o result.Outcome) bool { return o.State != verdict.Violated })
 	for i, id := range r.Requirements {
-		k := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Requirement == id })
+		k := slices.IndexFunc(outcomes, func(o result.Outcome) bool { return o.Requirement == id })
 		if k < 0 {
-			k, outcomes = len(outcomes), append(outcomes, check.Outcome{Requirement: id, State: verdict.NotReached})
+			k, outcomes = len(outcomes), append(outcomes, result.Outcome{Requirement: id, State: verdict.NotReached})
 		}
 		if o := &outcomes[k]; i == 0 {
 			o.State, o.Reason, o.Evidence = verdict.Violated, verdict.Crashed, strings.TrimSpace(o.Evidence+"\n"+message)
@@ -203,7 +204,7 @@ func recordCrash(r *check.Result, component, how string, commands []string) {
 		}
 	}
 	if r.Failure == nil {
-		r.Failure = &check.Failure{Location: r.Location}
+		r.Failure = &result.Failure{Location: r.Location}
 	}
 	r.Failure.Message = strings.TrimSpace(r.Failure.Message + "\n" + strings.Join(append([]string{message}, commands...), "\n"))
 	r.Failure.Offending = commands

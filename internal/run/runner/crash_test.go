@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // crashingComponent is a component that crashes a moment after certain checks have passed.
@@ -35,23 +35,23 @@ func (f *crashingComponent) Recover(context.Context, string) error {
 	return nil
 }
 
-func (f *crashingComponent) execute(ctx context.Context, b batch, sink check.Sink) error {
+func (f *crashingComponent) execute(ctx context.Context, b batch, sink result.Sink) error {
 	for name := range strings.SplitSeq("abcdefghijklmnop", "") {
 		if !b.has(name) || ctx.Err() != nil {
 			continue
 		}
-		sink(check.Event{Check: name, Time: time.Now()})
-		sink(check.Event{Check: name, Time: time.Now(), Step: &check.Step{Total: 1}})
+		sink(result.Event{Check: name, Time: time.Now()})
+		sink(result.Event{Check: name, Time: time.Now(), Step: &result.Step{Total: 1}})
 		f.runCounts[name]++
 		if f.crashesOn(name, f.runCounts[name]) {
 			time.AfterFunc(500*time.Millisecond, func() { f.isDown.Store(true) })
 		}
 		<-time.After(200 * time.Millisecond)
-		verdict := check.Conformant
+		verdict := result.Conformant
 		if f.isDown.Load() {
-			verdict = check.NonConformant
+			verdict = result.NonConformant
 		}
-		sink(check.Event{Check: name, Time: time.Now(), Result: &check.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: verdict}})
+		sink(result.Event{Check: name, Time: time.Now(), Result: &result.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: verdict}})
 	}
 	return nil
 }
@@ -72,8 +72,8 @@ func TestACrashFailsOnlyTheCheckThatReproducesIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &crashingComponent{crashesOn: c.crashesOn, runCounts: map[string]int{}}
-				by, unexplained := map[check.Verdict]string{}, 0
-				s := supervision{execute: f.execute, Options: Options{Supervisor: f, Unexplained: func(error) { unexplained++ }, Sink: func(e check.Event) {
+				by, unexplained := map[result.Verdict]string{}, 0
+				s := supervision{execute: f.execute, Options: Options{Supervisor: f, Unexplained: func(error) { unexplained++ }, Sink: func(e result.Event) {
 					if e.Result != nil {
 						by[e.Result.Verdict] += e.Check
 					}
@@ -81,7 +81,7 @@ func TestACrashFailsOnlyTheCheckThatReproducesIt(t *testing.T) {
 				if err := s.run(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				if by[check.NonConformant] != c.failed || len(by[check.Conformant]) != c.passed || unexplained != c.unexplained {
+				if by[result.NonConformant] != c.failed || len(by[result.Conformant]) != c.passed || unexplained != c.unexplained {
 					t.Errorf("results %v, %d unexplained crashes", by, unexplained)
 				}
 			})

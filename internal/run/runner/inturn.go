@@ -6,6 +6,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Turn configures one of the runs that InTurn executes one after another.
@@ -29,7 +30,7 @@ func InTurn(ctx context.Context, turns []Turn) {
 		s.Context, s.Take = ctx, t.Take
 		if t.Only != nil {
 			s.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
-				return t.Only[check.DisplayName(d.Name, serviceCIDR)]
+				return t.Only[result.DisplayName(d.Name, serviceCIDR)]
 			}
 		}
 		setups[i] = s

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Progress shows a run while it goes on. A terminal shows one line that is drawn anew (done/total, failures, elapsed,
@@ -58,7 +58,7 @@ func NewProgress(out io.Writer, terminal bool, total int) *Progress {
 }
 
 // Event takes note of an event.
-func (p *Progress) Event(e check.Event) {
+func (p *Progress) Event(e result.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	key := e.DisplayName()
@@ -79,9 +79,9 @@ func (p *Progress) Event(e check.Event) {
 	delete(p.running, key)
 	p.done++
 	switch e.Result.Verdict {
-	case check.NonConformant:
+	case result.NonConformant:
 		p.failed++
-	case check.Unknown:
+	case result.Unknown:
 		p.unknown++
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
@@ -32,7 +32,7 @@ type replicaConfig[T any] struct {
 
 // replicaMessage is a JSON line that a replica worker writes to its parent. Exactly one field is set.
 type replicaMessage struct {
-	Event  *check.Event       `json:"event,omitempty"`
+	Event  *result.Event      `json:"event,omitempty"`
 	Leaked *candidate.Residue `json:"leaked,omitempty"`
 }
 
@@ -137,7 +137,7 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	silence()
 	runHere(ctx, &Options{
 		Selection: config.Selection, RunID: config.RunID, Version: config.Version, Seed: config.Seed,
-		Candidate: candidateWithDescription{replica, config.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
+		Candidate: candidateWithDescription{replica, config.Description}, Sink: func(e result.Event) { send(replicaMessage{Event: &e}) },
 	}, newTicketTaker(os.Stdin))
 	if accountable, ok := replica.(contract.Accountable); ok {
 		leaked, err := accountable.CloseAndAccount(ctx, config.RunID)

@@ -26,6 +26,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
@@ -110,7 +111,7 @@ type Options struct {
 	Failed   func() []spec.ID
 	triggers *triggers
 	// Sink receives the events of the run, one at a time.
-	Sink check.Sink
+	Sink result.Sink
 	// Supervisor, if set, lets the run survive the crash of a shared component. It needs a binary that is a worker (Work).
 	Supervisor Supervisor
 	// Unexplained receives each crash that no single check reproduces. It is required with a Supervisor.
@@ -256,7 +257,7 @@ func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bo
 	})
 }
 
-func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version string) check.Setup {
+func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, version string) check.Setup {
 	setup := check.Setup{
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
@@ -265,7 +266,7 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 	setup.Explore = s.Explore
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
-			if s.Done[check.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {
+			if s.Done[result.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {
 				return false
 			}
 			return len(s.Sharing) == 0 || slices.Contains(s.Sharing, d.SharingOn(serviceCIDR, strings.Join(s.ServiceCIDRs, "")))
@@ -294,7 +295,7 @@ func (s *Selection) Each() iter.Seq2[*check.Declaration, string] {
 }
 
 // Forecast is check.Setup.Forecast for this selection.
-func (s *Selection) Forecast(what *candidate.Description) []check.Result {
+func (s *Selection) Forecast(what *candidate.Description) []result.Result {
 	setup := s.setup(nil, nil, "", "")
 	return setup.Forecast(what)
 }
@@ -404,7 +405,7 @@ func runInOrder(ctx context.Context, o Options) error {
 	first, rest := o, o
 	first.Done, rest.Done = map[string]bool{}, map[string]bool{}
 	for d, cidr := range o.Each() {
-		name := check.DisplayName(d.Name, cidr)
+		name := result.DisplayName(d.Name, cidr)
 		rest.Done[name] = slices.Contains(o.First, name)
 		first.Done[name] = !rest.Done[name]
 	}
@@ -422,7 +423,7 @@ func runSupervised(ctx context.Context, o Options) error {
 	if o.Supervisor == nil {
 		return runAll(ctx, o)
 	}
-	s := supervision{Options: o, execute: func(ctx context.Context, b batch, sink check.Sink) error {
+	s := supervision{Options: o, execute: func(ctx context.Context, b batch, sink result.Sink) error {
 		open := &gate{sink: sink}
 		defer open.close()
 		next := o
@@ -474,10 +475,10 @@ func NewRunID() string { return strings.ToLower(rand.Text()[:6]) }
 type gate struct {
 	mu     sync.Mutex
 	closed bool
-	sink   check.Sink
+	sink   result.Sink
 }
 
-func (g *gate) pass(e check.Event) {
+func (g *gate) pass(e result.Event) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.closed && g.sink != nil {
@@ -525,8 +526,8 @@ type settings struct {
 // Failed answers remote.Client.Failed.
 func (s settings) Failed() []spec.ID { return s.failed() }
 
-func decodeEvent(raw json.RawMessage, sink check.Sink) {
-	var e check.Event
+func decodeEvent(raw json.RawMessage, sink result.Sink) {
+	var e result.Event
 	if err := json.Unmarshal(raw, &e); err == nil && sink != nil {
 		sink(e)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestSelectionNamesWhatIsUnknown(t *testing.T) {
@@ -64,9 +65,9 @@ func TestProgressLineTellsWhatRunsLongest(t *testing.T) {
 	p := NewProgress(&out, false, 3)
 	defer p.Stop()
 	now := time.Now()
-	p.Event(check.Event{Check: "young", Time: now})
-	p.Event(check.Event{Check: "old", ServiceCIDR: "10.96.0.0/24", Time: now.Add(-5 * time.Second)})
-	p.Event(check.Event{Check: "young", Time: now, Result: &check.Result{Verdict: check.NonConformant}})
+	p.Event(result.Event{Check: "young", Time: now})
+	p.Event(result.Event{Check: "old", ServiceCIDR: "10.96.0.0/24", Time: now.Add(-5 * time.Second)})
+	p.Event(result.Event{Check: "young", Time: now, Result: &result.Result{Verdict: result.NonConformant}})
 	if line := p.line(100); !strings.HasPrefix(line, "1/3 checks, 1 failed, ") || !strings.HasSuffix(line, "old [10.96.0.0/24]") {
 		t.Errorf("line %q", line)
 	}

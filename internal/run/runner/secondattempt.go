@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -18,17 +18,17 @@ const (
 )
 
 // FirstAttempt is the name under which a result's evidence lists the earlier attempts of a retried check.
-const FirstAttempt = check.EarlierAttempt
+const FirstAttempt = result.EarlierAttempt
 
 // attempts tracks retries. It holds back the results that a retry may change: inconclusive or disturbed results, and passes followed by an API
 // server outage. It forwards all other events to the sink. No retry clears a failure. It is safe for concurrent use.
 type attempts struct {
-	sink check.Sink
+	sink result.Sink
 	// earlier maps a check's display name to the attempts that the check made before this run was resumed.
 	earlier map[string][]verdict.Attempt
 
 	mu                    sync.Mutex
-	heldResults           map[string]check.Event // results that wait for a retry, keyed by the check's display name
+	heldResults           map[string]result.Event // results that wait for a retry, keyed by the check's display name
 	round                 int
 	unexplainedRetryCount int
 	// crashingRequestDigests is the set of digests of the requests that have taken the API server down twice.
@@ -36,7 +36,7 @@ type attempts struct {
 }
 
 // pass forwards an event to the sink, or holds it back if the event is a result that a retry may change.
-func (a *attempts) pass(e check.Event) {
+func (a *attempts) pass(e result.Event) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	before, repeated := a.heldResults[e.DisplayName()]
@@ -55,13 +55,13 @@ func (a *attempts) pass(e check.Event) {
 	}
 	r, why := e.Result, e.Result.Reason
 	switch {
-	case a.failIfRequestCrashesServer(r), r.Verdict == check.NonConformant && !e.Disturbed, a.round >= maxRetries:
+	case a.failIfRequestCrashesServer(r), r.Verdict == result.NonConformant && !e.Disturbed, a.round >= maxRetries:
 		a.sink(e)
 		return
 	case e.Disturbed:
 		all := r.AllAttempts()
 		why = cmp.Or(why, all[len(all)-1].Evidence)
-	case r.Outage != nil && r.Verdict == check.Conformant:
+	case r.Outage != nil && r.Verdict == result.Conformant:
 		why = "the API server went down right after it"
 	case e.Transient && a.round == 0 && a.unexplainedRetryCount < maxUnexplainedRetries:
 		a.unexplainedRetryCount++
@@ -70,14 +70,14 @@ func (a *attempts) pass(e check.Event) {
 		return
 	}
 	if a.heldResults == nil {
-		a.heldResults = map[string]check.Event{}
+		a.heldResults = map[string]result.Event{}
 	}
 	a.heldResults[e.DisplayName()] = e
-	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: why})
+	a.sink(result.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: why})
 }
 
 // keepEarlierFailures adds to r the failed cases that an earlier attempt saw before it was disturbed.
-func keepEarlierFailures(r, earlier *check.Result) {
+func keepEarlierFailures(r, earlier *result.Result) {
 	if earlier.Failure == nil {
 		return
 	}
@@ -86,21 +86,21 @@ func keepEarlierFailures(r, earlier *check.Result) {
 	*r = r.WithOutcomes(outcomes)
 }
 
-func recordEarlierAttempts(r *check.Result, earlier []verdict.Attempt) {
-	var evidence []check.Evidence
+func recordEarlierAttempts(r *result.Result, earlier []verdict.Attempt) {
+	var evidence []result.Evidence
 	for _, x := range earlier {
 		text := "unknown: " + x.Evidence
 		if x.State == verdict.Held {
 			text = "passed, but the API server went down right after it"
 		}
-		evidence = append(evidence, check.Evidence{Name: FirstAttempt, Value: text})
+		evidence = append(evidence, result.Evidence{Name: FirstAttempt, Value: text})
 	}
 	r.Attempts, r.Evidence = earlier, append(evidence, r.Evidence...)
 }
 
 // failIfRequestCrashesServer fails the check, and returns true, if the API server went down after the same request in two attempts.
 // These are two separate outages, because the later attempt could reach that request only with the server up again.
-func (a *attempts) failIfRequestCrashesServer(r *check.Result) bool {
+func (a *attempts) failIfRequestCrashesServer(r *result.Result) bool {
 	for _, earlier := range r.Attempts {
 		requests := r.Outage.Repeats(earlier.Outage)
 		if len(requests) == 0 {

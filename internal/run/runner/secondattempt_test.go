@@ -7,31 +7,31 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-func resultEvent(name string, v check.Verdict, transient bool) check.Event {
-	return check.Event{Check: name, Transient: transient, Result: &check.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: v, Reason: "of " + name}}
+func resultEvent(name string, v result.Verdict, transient bool) result.Event {
+	return result.Event{Check: name, Transient: transient, Result: &result.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: v, Reason: "of " + name}}
 }
 
 // Each check must have exactly one result after two attempts, and only an inconclusive result may be replaced.
 func TestEveryCheckHasOneResult(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		results := map[string][]check.Result{}
-		f := &attempts{sink: func(e check.Event) {
+		results := map[string][]result.Result{}
+		f := &attempts{sink: func(e result.Event) {
 			if e.Result != nil {
 				results[e.Check] = append(results[e.Check], *e.Result)
 			}
 		}}
-		first := map[string]check.Verdict{}
+		first := map[string]result.Verdict{}
 		transient := 0
 		for i := range rapid.IntRange(0, 30).Draw(t, "checks") {
 			name := fmt.Sprint("check ", i)
-			first[name] = rapid.SampledFrom([]check.Verdict{check.Conformant, check.NonConformant, check.Unknown}).Draw(t, "first")
-			isTransient := first[name] == check.Unknown && rapid.Bool().Draw(t, "passing")
+			first[name] = rapid.SampledFrom([]result.Verdict{result.Conformant, result.NonConformant, result.Unknown}).Draw(t, "first")
+			isTransient := first[name] == result.Unknown && rapid.Bool().Draw(t, "passing")
 			if isTransient {
 				transient++
 			}
@@ -42,18 +42,18 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 		if len(again) != want {
 			t.Fatalf("%d of %d transient results get a second attempt, want %d", len(again), transient, want)
 		}
-		second := map[string]check.Verdict{}
+		second := map[string]result.Verdict{}
 		for _, name := range again {
-			if first[name] != check.Unknown {
+			if first[name] != result.Unknown {
 				t.Fatalf("%s was %s and runs again", name, first[name])
 			}
 			if rapid.Bool().Draw(t, "runs") {
-				second[name] = rapid.SampledFrom([]check.Verdict{check.Conformant, check.NonConformant, check.Unknown}).Draw(t, "second")
+				second[name] = rapid.SampledFrom([]result.Verdict{result.Conformant, result.NonConformant, result.Unknown}).Draw(t, "second")
 				f.pass(resultEvent(name, second[name], true))
 			}
 		}
 		f.settle()
-		f.pass(resultEvent("too late", check.Conformant, true))
+		f.pass(resultEvent("too late", result.Conformant, true))
 		if len(results) != len(first)+1 {
 			t.Fatalf("%d results of %d checks", len(results)-1, len(first))
 		}
@@ -73,16 +73,16 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 
 // If the retry is interrupted, the result of the first attempt must stay.
 func TestAnInterruptedSecondAttemptIsNone(t *testing.T) {
-	var got []check.Result
-	f := &attempts{sink: func(e check.Event) {
+	var got []result.Result
+	f := &attempts{sink: func(e result.Event) {
 		if e.Result != nil {
 			got = append(got, *e.Result)
 		}
 	}}
-	f.pass(resultEvent("a", check.Unknown, true))
+	f.pass(resultEvent("a", result.Unknown, true))
 	f.next()
-	e := resultEvent("a", check.Unknown, false)
-	e.Result.Outcomes = []check.Outcome{{State: verdict.Inconclusive, Reason: verdict.Interrupted}}
+	e := resultEvent("a", result.Unknown, false)
+	e.Result.Outcomes = []result.Outcome{{State: verdict.Inconclusive, Reason: verdict.Interrupted}}
 	f.pass(e)
 	f.settle()
 	if len(got) != 1 || got[0].Reason != "of a" {
@@ -91,8 +91,8 @@ func TestAnInterruptedSecondAttemptIsNone(t *testing.T) {
 }
 
 func TestDisturbedChecksAreRepeatedWithinALimit(t *testing.T) {
-	var got []check.Result
-	a := &attempts{sink: func(e check.Event) {
+	var got []result.Result
+	a := &attempts{sink: func(e result.Event) {
 		if e.Result != nil {
 			got = append(got, *e.Result)
 		}
@@ -103,34 +103,34 @@ func TestDisturbedChecksAreRepeatedWithinALimit(t *testing.T) {
 	}
 	for ; len(names) > 0; names = slices.Concat(a.next()...) {
 		for _, name := range names {
-			e := resultEvent(name, check.Unknown, false)
+			e := resultEvent(name, result.Unknown, false)
 			e.Disturbed = true
 			a.pass(e)
 		}
 	}
-	if len(got) != 3*maxUnexplainedRetries || slices.ContainsFunc(got, func(r check.Result) bool { return r.Verdict != check.Unknown || len(r.Evidence) != maxRetries }) {
+	if len(got) != 3*maxUnexplainedRetries || slices.ContainsFunc(got, func(r result.Result) bool { return r.Verdict != result.Unknown || len(r.Evidence) != maxRetries }) {
 		t.Errorf("got %v", got)
 	}
 }
 
 func TestOnlyTheSameRequestBeforeTwoOutagesIsAFailure(t *testing.T) {
-	after := func(v check.Verdict, number int, digest string) check.Event {
+	after := func(v result.Verdict, number int, digest string) result.Event {
 		e := resultEvent("a", v, false)
-		e.Disturbed, e.Result.Outage = v == check.Unknown, &verdict.Outage{Requests: []verdict.Request{{Number: number, Digest: digest, Command: "kubectl " + digest}}}
+		e.Disturbed, e.Result.Outage = v == result.Unknown, &verdict.Outage{Requests: []verdict.Request{{Number: number, Digest: digest, Command: "kubectl " + digest}}}
 		return e
 	}
 	for name, c := range map[string]struct {
-		attempts []check.Event
-		want     check.Verdict
+		attempts []result.Event
+		want     result.Verdict
 	}{
-		"the same request":          {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 1, "x")}, check.NonConformant},
-		"although the check passed": {[]check.Event{after(check.Conformant, 1, "x"), after(check.Conformant, 1, "x")}, check.NonConformant},
-		"with another in between":   {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 2, "y"), after(check.Unknown, 1, "x")}, check.NonConformant},
-		"once":                      {[]check.Event{after(check.Unknown, 1, "x"), resultEvent("a", check.Conformant, false)}, check.Conformant},
-		"other requests":            {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 1, "y"), after(check.Unknown, 2, "x"), after(check.Unknown, 3, "z")}, check.Unknown},
+		"the same request":          {[]result.Event{after(result.Unknown, 1, "x"), after(result.Unknown, 1, "x")}, result.NonConformant},
+		"although the check passed": {[]result.Event{after(result.Conformant, 1, "x"), after(result.Conformant, 1, "x")}, result.NonConformant},
+		"with another in between":   {[]result.Event{after(result.Unknown, 1, "x"), after(result.Unknown, 2, "y"), after(result.Unknown, 1, "x")}, result.NonConformant},
+		"once":                      {[]result.Event{after(result.Unknown, 1, "x"), resultEvent("a", result.Conformant, false)}, result.Conformant},
+		"other requests":            {[]result.Event{after(result.Unknown, 1, "x"), after(result.Unknown, 1, "y"), after(result.Unknown, 2, "x"), after(result.Unknown, 3, "z")}, result.Unknown},
 	} {
-		var got []check.Result
-		a := &attempts{sink: func(e check.Event) {
+		var got []result.Result
+		a := &attempts{sink: func(e result.Event) {
 			if e.Result != nil {
 				got = append(got, *e.Result)
 			}
@@ -149,36 +149,36 @@ func TestOnlyTheSameRequestBeforeTwoOutagesIsAFailure(t *testing.T) {
 
 // With a baseline, a known bug and an outage in the same check must not leave the job inconclusive. The retry must not clear the bug either.
 func TestACheckThatFailedBeforeItWasDisturbedIsRetriedAndKeepsItsFailure(t *testing.T) {
-	failure := func(field string) check.Outcome {
-		return check.Outcome{Requirement: spec.APIExternalNameSyntax, State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Field: field}}}}
+	failure := func(field string) result.Outcome {
+		return result.Outcome{Requirement: spec.APIExternalNameSyntax, State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Field: field}}}}
 	}
-	event := func(disturbed bool, outcomes ...check.Outcome) check.Event {
-		return check.Event{Check: "a", Disturbed: disturbed, Result: new(check.Result{Check: "a"}.WithOutcomes(outcomes))}
+	event := func(disturbed bool, outcomes ...result.Outcome) result.Event {
+		return result.Event{Check: "a", Disturbed: disturbed, Result: new(result.Result{Check: "a"}.WithOutcomes(outcomes))}
 	}
-	passed := check.Outcome{Requirement: spec.APIPatchValidation, State: verdict.Held}
+	passed := result.Outcome{Requirement: spec.APIPatchValidation, State: verdict.Held}
 	for name, c := range map[string]struct {
-		retry       []check.Outcome
+		retry       []result.Outcome
 		failedCases int
 	}{
-		"the retry does not test it":   {[]check.Outcome{passed}, 1},
-		"the retry passes it":          {[]check.Outcome{passed, {Requirement: spec.APIExternalNameSyntax, State: verdict.Held}}, 1},
-		"the retry fails the case too": {[]check.Outcome{passed, failure("a")}, 2}, // once for each attempt
-		"the retry fails another case": {[]check.Outcome{passed, failure("b")}, 2},
+		"the retry does not test it":   {[]result.Outcome{passed}, 1},
+		"the retry passes it":          {[]result.Outcome{passed, {Requirement: spec.APIExternalNameSyntax, State: verdict.Held}}, 1},
+		"the retry fails the case too": {[]result.Outcome{passed, failure("a")}, 2}, // once for each attempt
+		"the retry fails another case": {[]result.Outcome{passed, failure("b")}, 2},
 	} {
-		var got []check.Result
-		a := &attempts{sink: func(e check.Event) {
+		var got []result.Result
+		a := &attempts{sink: func(e result.Event) {
 			if e.Result != nil {
 				got = append(got, *e.Result)
 			} else if e.Postponed != "an outage" {
 				t.Errorf("%s: postponed because of %q", name, e.Postponed)
 			}
 		}}
-		a.pass(event(true, failure("a"), check.Outcome{Requirement: spec.APIPatchValidation, State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: "an outage"}))
+		a.pass(event(true, failure("a"), result.Outcome{Requirement: spec.APIPatchValidation, State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: "an outage"}))
 		if len(a.next()) != 1 {
 			t.Fatalf("%s: the check is not retried", name)
 		}
 		a.pass(event(false, c.retry...))
-		if len(got) != 1 || !got[0].FollowsFromOutcomes() || got[0].VerdictOn(spec.APIPatchValidation) != check.Conformant ||
+		if len(got) != 1 || !got[0].FollowsFromOutcomes() || got[0].VerdictOn(spec.APIPatchValidation) != result.Conformant ||
 			!got[0].Violates(spec.APIExternalNameSyntax) || len(got[0].Outcomes[1].Observations) != c.failedCases {
 			t.Errorf("%s: got %+v", name, got)
 		}

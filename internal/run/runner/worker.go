@@ -11,6 +11,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner/remote"
 )
 
@@ -52,7 +53,7 @@ func Work() int {
 	}()
 	suite, reporter := ginkgo.GinkgoConfiguration()
 	suite.Timeout = 0
-	sink := func(e check.Event) {
+	sink := func(e result.Event) {
 		if err := client.Post(e); err != nil {
 			fmt.Fprintln(os.Stderr, "worker:", err)
 		}
@@ -64,7 +65,7 @@ func Work() int {
 	}
 	inRange := setup.SelectRange
 	setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
-		return s.Batch.has(check.DisplayName(d.Name, serviceCIDR)) && (inRange == nil || inRange(d, serviceCIDR))
+		return s.Batch.has(result.DisplayName(d.Name, serviceCIDR)) && (inRange == nil || inRange(d, serviceCIDR))
 	}
 	if setup.Again = s.Again; s.Again != nil {
 		selects := setup.Select

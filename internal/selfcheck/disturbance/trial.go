@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 	"github.com/service-conformance/conformance/internal/tier/reference/variant"
 )
@@ -58,7 +58,7 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 	rules := Plan{Variants: slices.DeleteFunc(slices.Clone(drawn), func(v *variant.Variant) bool { return !v.ChangesRules })}
 	faults, verdicts := fault.All(), correct.ByID()
 	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // find a fault that fails an undisturbed run
-		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must || drawn.Subsumes(faults[i].Name) {
+		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != result.Conformant || q.Level != spec.Must || drawn.Subsumes(faults[i].Name) {
 			continue
 		}
 		plain, err := t.run(ctx, seed, rules, faults[i])
@@ -112,7 +112,7 @@ func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong [
 	now := varied.ByID()
 	for _, q := range plain.Requirements {
 		is := now[q.ID].Verdict
-		mayDiffer := variants && (faulty || q.Level != spec.Must || slices.Contains([]check.Verdict{is, q.Verdict}, check.NotApplicable))
+		mayDiffer := variants && (faulty || q.Level != spec.Must || slices.Contains([]result.Verdict{is, q.Verdict}, result.NotApplicable))
 		if is != q.Verdict && !mayDiffer {
 			wrong = append(wrong, fmt.Sprintf("%s was %s, and is %s", q.ID, q.Verdict, is))
 		}

@@ -3,29 +3,29 @@ package disturbance
 import (
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestWhichVerdictsAPlanMayChange(t *testing.T) {
 	for _, c := range []struct {
 		level                   spec.Level
-		verdict                 check.Verdict
+		verdict                 result.Verdict
 		variants, faulty, wrong bool
 	}{
-		{spec.Must, check.Conformant, true, false, false},
-		{spec.Must, check.NotApplicable, true, false, false},
-		{spec.Must, check.NotJudged, true, false, true},
-		{spec.Must, check.Unknown, true, false, true},
-		{spec.Should, check.NonConformant, true, false, false},
-		{spec.Should, check.NonConformant, false, false, true},
-		{spec.Must, check.Conformant, true, true, true}, // the fault was not detected
+		{spec.Must, result.Conformant, true, false, false},
+		{spec.Must, result.NotApplicable, true, false, false},
+		{spec.Must, result.NotJudged, true, false, true},
+		{spec.Must, result.Unknown, true, false, true},
+		{spec.Should, result.NonConformant, true, false, false},
+		{spec.Should, result.NonConformant, false, false, true},
+		{spec.Must, result.Conformant, true, true, true}, // the fault was not detected
 	} {
-		passedWith := func(v check.Verdict) *report.Report {
-			return &report.Report{Verdict: check.Conformant, Requirements: []report.RequirementVerdict{{ID: spec.AllocUnique, Level: c.level, Verdict: v}}}
+		passedWith := func(v result.Verdict) *report.Report {
+			return &report.Report{Verdict: result.Conformant, Requirements: []report.RequirementVerdict{{ID: spec.AllocUnique, Level: c.level, Verdict: v}}}
 		}
-		if got := wrongVerdicts(passedWith(check.Conformant), passedWith(c.verdict), c.variants, c.faulty); len(got) > 0 != c.wrong {
+		if got := wrongVerdicts(passedWith(result.Conformant), passedWith(c.verdict), c.variants, c.faulty); len(got) > 0 != c.wrong {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

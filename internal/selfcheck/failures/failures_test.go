@@ -15,8 +15,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -49,7 +49,7 @@ var sampleFaults = []string{
 type faultRun struct {
 	*fault.Fault
 	run     report.Run
-	results []check.Result
+	results []result.Result
 }
 
 func runFaults(t *testing.T, trials []*faultRun) {
@@ -70,7 +70,7 @@ func runFaults(t *testing.T, trials []*faultRun) {
 		for _, name := range checksThatCatch(x.Fault) {
 			only[name] = true
 		}
-		turns = append(turns, runner.Turn{Only: only, Options: runner.Options{Candidate: candidate, RunID: selftest.RunID, Seed: 1, Sink: func(e check.Event) {
+		turns = append(turns, runner.Turn{Only: only, Options: runner.Options{Candidate: candidate, RunID: selftest.RunID, Seed: 1, Sink: func(e result.Event) {
 			if e.Result != nil {
 				x.results = append(x.results, *e.Result)
 			}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/tier/reference/absent"
 )
 
@@ -44,10 +44,10 @@ func (s *session) testWithoutFeature(ctx context.Context, without string) {
 func (a *Ablation) recordUnclaimedRun(r *report.Report) {
 	for _, c := range r.Checks {
 		switch c.Verdict {
-		case check.Conformant:
-		case check.NotApplicable:
+		case result.Conformant:
+		case result.NotApplicable:
 			a.NotApplicable++
-		case check.NotJudged:
+		case result.NotJudged:
 			a.NotJudged++
 		default:
 			a.Unclaimed = append(a.Unclaimed, c.DisplayName())
@@ -58,8 +58,8 @@ func (a *Ablation) recordUnclaimedRun(r *report.Report) {
 func (a *Ablation) recordClaimedRun(r *report.Report, feature string) {
 	for _, c := range r.Checks {
 		own := slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
-		switch bad := c.Verdict == check.NonConformant || c.Verdict == check.Unknown; {
-		case (bad || c.Verdict == check.Blocked) && own:
+		switch bad := c.Verdict == result.NonConformant || c.Verdict == result.Unknown; {
+		case (bad || c.Verdict == result.Blocked) && own:
 			a.Own++
 		case bad && !own && len(c.BlockedBy) == 0 && slices.Contains(c.Uses, feature):
 			a.UsedBy = append(a.UsedBy, c.DisplayName())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -76,7 +77,7 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 		}
 		why := fmt.Sprintf("with any of the %d faults that reach it", len(c.faults))
 		for _, r := range slices.Concat(slow.Results, s.coverageRun().Results) {
-			if r.Check == c.check.Name && r.Verdict == check.NotApplicable {
+			if r.Check == c.check.Name && r.Verdict == result.NotApplicable {
 				s.recordResult(ctx, fmt.Sprintf("not tried   %-44s %s", id, r.Reason), func(card *Card) { card.NotApplicable = append(card.NotApplicable, r.Check) })
 				return
 			} else if r.Check == c.check.Name {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -66,12 +66,12 @@ func (s *Setup) hasPassingVerdict(r *report.Report) bool {
 	case s.Existing && !s.Certificate:
 		return r.ExitCode() == report.ExitConformant
 	}
-	return r.Verdict == check.Conformant
+	return r.Verdict == result.Conformant
 }
 
 // whyEscaped explains why a setup's run missed a fault. checkID names the check that catches the fault on the unrestricted reference implementation.
 func whyEscaped(setupReport *report.Report, checkID string) string {
-	if slices.ContainsFunc(setupReport.Checks, func(c report.CheckVerdict) bool { return c.Effect == check.Unknown }) {
+	if slices.ContainsFunc(setupReport.Checks, func(c report.CheckVerdict) bool { return c.Effect == result.Unknown }) {
 		return "the run is inconclusive, and exits 2"
 	}
 	id, _, _ := strings.Cut(checkID, " ")

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -45,15 +45,15 @@ type stopCondition struct {
 	FailsRun bool
 }
 
-func (c *stopCondition) isMetBy(r *check.Result, run *report.Run) bool {
-	return r.Verdict == check.NonConformant && (c.Violates == nil || r.Violates(c.Violates...)) &&
-		(!c.FailsRun || report.NewLive(*run).Judge(*r).Effect == check.NonConformant)
+func (c *stopCondition) isMetBy(r *result.Result, run *report.Run) bool {
+	return r.Verdict == result.NonConformant && (c.Violates == nil || r.Violates(c.Violates...)) &&
+		(!c.FailsRun || report.NewLive(*run).Judge(*r).Effect == result.NonConformant)
 }
 
 // jobOutcome is what a worker process sends back when a job has ended.
 type jobOutcome struct {
 	Run     report.Run
-	Results []check.Result
+	Results []result.Result
 	// Caught is true if the last result meets the job's Until condition.
 	Caught bool
 	// Readers maps each implementation-declared behavior to the checks that looked up its value.
@@ -62,15 +62,15 @@ type jobOutcome struct {
 	Reach map[string][]string
 }
 
-func resultKey(r *check.Result) string { return check.DisplayName(r.Check, r.ServiceCIDR) }
+func resultKey(r *result.Result) string { return result.DisplayName(r.Check, r.ServiceCIDR) }
 
 // report builds a report from the job's results. For checks that the job did not run, it uses the results passed as arguments.
-func (o *jobOutcome) report(others ...check.Result) *report.Report {
+func (o *jobOutcome) report(others ...result.Result) *report.Report {
 	ran := map[string]bool{}
 	for i := range o.Results {
 		ran[resultKey(&o.Results[i])] = true
 	}
-	others = slices.DeleteFunc(slices.Clone(others), func(r check.Result) bool { return ran[resultKey(&r)] })
+	others = slices.DeleteFunc(slices.Clone(others), func(r result.Result) bool { return ran[resultKey(&r)] })
 	return report.Build(o.Run, slices.Concat(o.Results, others))
 }
 

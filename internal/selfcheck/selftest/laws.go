@@ -12,11 +12,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/run/durations"
@@ -109,7 +109,7 @@ const secondFaultsPerFault = 2
 func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	j, checks := s.jobForFault(f), filterQuickChecks(s.checks)
 	j.Only = itemKeys(s.affectedChecks(f, checks))
-	alone := s.run(j).report(filter(s.faultlessRun().Results, func(r check.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
+	alone := s.run(j).report(filter(s.faultlessRun().Results, func(r result.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
 	s.recordTrial(ctx, Trial{Law: 4, Faults: j.Faults, Problem: describeWrongBehaviorVerdicts(f, alone)})
 	baseline, err := baselineOf(alone)
 	if err != nil {
@@ -165,10 +165,10 @@ func baselineOf(r *report.Report) (e report.Expectations, err error) {
 }
 
 // failedChecks returns the keys of the failed checks. It never returns nil, which in job.Only means all checks.
-func failedChecks(results []check.Result) []string {
+func failedChecks(results []result.Result) []string {
 	names := []string{}
 	for i := range results {
-		if results[i].Verdict == check.NonConformant {
+		if results[i].Verdict == result.NonConformant {
 			names = append(names, resultKey(&results[i]))
 		}
 	}
@@ -176,7 +176,7 @@ func failedChecks(results []check.Result) []string {
 }
 
 // describeHiddenFailures describes the failed MUST cases that occur with both faults but not with the first alone, even within the same check.
-func describeHiddenFailures(first, both []check.Result) string {
+func describeHiddenFailures(first, both []result.Result) string {
 	known := map[failedCase]int{}
 	for i := range first {
 		maps.Copy(known, countFailedCases(&first[i]))
@@ -201,7 +201,7 @@ type failedCase struct {
 }
 
 // countFailedCases counts the cases in which r fails a MUST, by kind. If the number of cases varies between runs, each kind counts only once.
-func countFailedCases(r *check.Result) map[failedCase]int {
+func countFailedCases(r *result.Result) map[failedCase]int {
 	cases := map[failedCase]int{}
 	for _, o := range r.Outcomes {
 		if o.State != verdict.Violated || !isMust(o.Requirement) {

@@ -3,27 +3,27 @@ package selftest
 import (
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 func TestASecondFaultIsExemptOnlyIfItAddsNoFailedCase(t *testing.T) {
 	tcp, udp := bug.Facts{Observed: bug.NoAnswer}, bug.Facts{Observed: bug.NoAnswer, When: "protocol=UDP"}
-	failed := func(id spec.ID, cases ...bug.Facts) check.Outcome {
-		o := check.Outcome{Requirement: id, State: verdict.Violated}
+	failed := func(id spec.ID, cases ...bug.Facts) result.Outcome {
+		o := result.Outcome{Requirement: id, State: verdict.Violated}
 		for _, facts := range cases {
 			o.Observations = append(o.Observations, verdict.Case{Facts: facts})
 		}
 		return o
 	}
-	sampled := func(o check.Outcome) check.Outcome {
+	sampled := func(o result.Outcome) result.Outcome {
 		o.Varies = true
 		return o
 	}
 	const a, b = spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalDrops
-	type outcomes = []check.Outcome
+	type outcomes = []result.Outcome
 	for name, c := range map[string]struct {
 		first, both outcomes
 		hidden      bool
@@ -38,7 +38,7 @@ func TestASecondFaultIsExemptOnlyIfItAddsNoFailedCase(t *testing.T) {
 		"another MUST of a red check":  {outcomes{failed(a, tcp)}, outcomes{failed(a, tcp), failed(b, tcp)}, true},
 		"a SHOULD, which never counts": {nil, outcomes{failed(spec.ProxyNoEndpointsRefused, tcp)}, false},
 	} {
-		first, both := []check.Result{{Check: "c", Outcomes: c.first}}, []check.Result{{Check: "c", Outcomes: c.both}}
+		first, both := []result.Result{{Check: "c", Outcomes: c.first}}, []result.Result{{Check: "c", Outcomes: c.both}}
 		if problem := describeHiddenFailures(first, both); (problem != "") != c.hidden {
 			t.Errorf("%s: got the problem %q", name, problem)
 		}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -28,11 +28,11 @@ func (s *session) testNoPanic(ctx context.Context, f *fault.Fault) {
 	s.recordTrial(ctx, Trial{Law: 5, Faults: j.Faults, Problem: describePanics(s.workerPool.run(j).Results)})
 }
 
-func describePanics(results []check.Result) string {
+func describePanics(results []result.Result) string {
 	var lines []string
 	for i := range results {
 		r := &results[i]
-		if k := slices.IndexFunc(r.Outcomes, func(o check.Outcome) bool { return o.Reason == verdict.Panicked }); k >= 0 {
+		if k := slices.IndexFunc(r.Outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Panicked }); k >= 0 {
 			evidence, _, _ := strings.Cut(r.Outcomes[k].Evidence, "\n")
 			lines = append(lines, fmt.Sprintf("%s: %s", checkid.Of(r.Check), evidence))
 		}

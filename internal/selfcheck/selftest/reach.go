@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -26,7 +26,7 @@ func affectedCheckSetOf(f *fault.Fault, recorded ...*jobOutcome) affectedCheckSe
 
 func (r affectedCheckSet) has(i durations.Item) bool {
 	return r[fault.Outside] || r[i.Name] || r[i.Key()] ||
-		slices.ContainsFunc(i.ServiceCIDRs, func(cidr string) bool { return r[check.DisplayName(i.Name, cidr)] })
+		slices.ContainsFunc(i.ServiceCIDRs, func(cidr string) bool { return r[result.DisplayName(i.Name, cidr)] })
 }
 
 // count returns the number of checks in the set, or MaxInt if the fault can affect every check.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -49,7 +49,7 @@ func (s *session) testFaultIsCaught(ctx context.Context, f *fault.Fault) {
 }
 
 // describeMissedPublicBug returns a problem if f imitates a real bug that realbugs.All lists as caught, but no check fails that bug's requirements.
-func (s *session) describeMissedPublicBug(f *fault.Fault, caught *check.Result) string {
+func (s *session) describeMissedPublicBug(f *fault.Fault, caught *result.Result) string {
 	for _, public := range realbugs.All() {
 		if public.Fault != f.Name || !public.Class.Caught() || caught.Violates(public.Requirements...) {
 			continue

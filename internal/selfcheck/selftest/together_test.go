@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference"
@@ -37,7 +38,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
 		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*upper band while Services are repeatedly created and deleted", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
 	}
-	runs, results := make([]report.Run, len(cases)), make([][]check.Result, len(cases))
+	runs, results := make([]report.Run, len(cases)), make([][]result.Result, len(cases))
 	var turns []runner.Turn
 	for i, c := range cases {
 		setup := &Setups()[slices.IndexFunc(Setups(), func(s Setup) bool { return s.Name == c.setup })]
@@ -51,14 +52,14 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		runs[i] = report.Run{Candidate: what, Expectations: expectations, Started: time.Now()}
 		turn := runner.Turn{Only: map[string]bool{}, Options: runner.Options{Selection: setup.selection(), Candidate: cluster, RunID: RunID, Seed: seed}}
 		turn.KnownBugs = runs[i].KnownBugs()
-		turn.Sink = func(e check.Event) {
+		turn.Sink = func(e result.Event) {
 			if e.Result != nil {
 				results[i] = append(results[i], *e.Result)
 			}
 		}
 		for _, d := range check.All() {
 			if spec.Glob(c.focus)(d.Name) {
-				turn.Only[d.Name], turn.Only[check.DisplayName(d.Name, setup.ServiceCIDR)] = true, true
+				turn.Only[d.Name], turn.Only[result.DisplayName(d.Name, setup.ServiceCIDR)] = true, true
 			}
 		}
 		turns = append(turns, turn)
@@ -70,7 +71,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		for k := range r.Checks {
 			broken = append(broken, r.Checks[k].BrokenMusts()...)
 			for id := range r.Checks[k].BlockedBy { // BrokenMusts omits failures that are attributed to another failure
-				if r.Checks[k].Result.VerdictOn(id) == check.NonConformant {
+				if r.Checks[k].Result.VerdictOn(id) == result.NonConformant {
 					broken = append(broken, id)
 				}
 			}

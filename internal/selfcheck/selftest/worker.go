@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/consulted"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/absent"
@@ -41,7 +42,7 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 			return err
 		}
 		turns[i] = running[i].runnerTurn
-		turns[i].Sink = func(e check.Event) {
+		turns[i].Sink = func(e result.Event) {
 			finishBefore(i)
 			running[i].recordEvent(e)
 		}
@@ -104,7 +105,7 @@ func prepareJob(j *job) (*runningJob, error) {
 	return w, err
 }
 
-func (w *runningJob) recordEvent(e check.Event) {
+func (w *runningJob) recordEvent(e result.Event) {
 	running := e.DisplayName()
 	if e.Result != nil {
 		for _, d := range consulted.Take() {

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -26,7 +26,7 @@ type restrictedCluster struct {
 	t            *testing.T
 	admission    *candidate.Admission
 	runningCheck string
-	results      []check.Result
+	results      []result.Result
 }
 
 func (c *restrictedCluster) Describe() candidate.Description {
@@ -131,7 +131,7 @@ func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
 		}
 		defer imitation.Close(t.Context())
 		c := &restrictedCluster{Candidate: imitation, t: t, admission: x.admission}
-		turns = append(turns, runner.Turn{Options: runner.Options{Selection: selection, Candidate: c, Seed: 1, Sink: func(e check.Event) {
+		turns = append(turns, runner.Turn{Options: runner.Options{Selection: selection, Candidate: c, Seed: 1, Sink: func(e result.Event) {
 			c.runningCheck = e.Check
 			if e.Result != nil {
 				c.results = append(c.results, *e.Result)
@@ -143,17 +143,17 @@ func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
 		c := turns[i].Options.Candidate.(*restrictedCluster)
 		r := report.Build(report.Run{Candidate: c.Describe(), Selection: &report.Selection{Profiles: profiles, Slow: true}}, c.results)
 		if x.fault != "" {
-			if got := r.ByID()[x.fails].Verdict; got != check.NonConformant {
+			if got := r.ByID()[x.fails].Verdict; got != result.NonConformant {
 				t.Errorf("with %s, %s is %s", x.fault, x.fails, got)
 			}
 			continue
 		}
 		for _, v := range r.Requirements {
 			if x.admission != nil && v.ID == spec.ProxyLoadBalancerClassIgnored { // an overwritten status violates this requirement
-				if v.Verdict != check.NonConformant {
+				if v.Verdict != result.NonConformant {
 					t.Errorf("%s is %s", v.ID, v.Verdict)
 				}
-			} else if v.Verdict == check.NonConformant || v.Verdict == check.Unknown || v.Level == spec.Must && (v.InPart || v.Verdict == check.NotJudged && !v.OutOfScope) {
+			} else if v.Verdict == result.NonConformant || v.Verdict == result.Unknown || v.Level == spec.Must && (v.InPart || v.Verdict == result.NotJudged && !v.OutOfScope) {
 				t.Errorf("restricted %t: %s is %s: %s", x.admission != nil, v.ID, v.Verdict, r.Why(v.ID, v.Verdict))
 			}
 		}

@@ -1,4 +1,4 @@
-package check
+package result
 
 import (
 	"reflect"
@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Outcome is what one run of a check has shown about one requirement. Its Go type is not a stable API.
+// Outcome is what one run of a check has shown about one requirement.
 type Outcome = verdict.Outcome
 
 // Recorded returns an outcome for each requirement. If Outcomes is empty, as for a plain pass, they are derived from the other fields.
@@ -50,7 +50,7 @@ func (r *Result) Interrupted() bool {
 	return slices.ContainsFunc(r.Recorded(), func(o Outcome) bool { return o.Reason == verdict.Interrupted })
 }
 
-// AllAttempts returns the results of the earlier attempts of a retried check, followed by this result. Its Go type is not a stable API.
+// AllAttempts returns the results of the earlier attempts of a retried check, followed by this result.
 func (r *Result) AllAttempts() []verdict.Attempt {
 	last := verdict.Attempt{State: verdict.Held, Outage: r.Outage}
 	for _, o := range r.Recorded() {
@@ -109,4 +109,12 @@ func (r *Result) FollowsFromOutcomes() bool {
 	}
 	slices.Sort(ids)
 	return slices.Equal(ids, slices.Compact(slices.Sorted(slices.Values(r.Requirements)))) && reflect.DeepEqual(*r, r.WithOutcomes(r.Outcomes))
+}
+
+// MarkInterrupted gives the outcomes of an inconclusive result the reason that the run was interrupted.
+func (r *Result) MarkInterrupted() {
+	r.Outcomes = r.Recorded()
+	for i := range r.Outcomes {
+		r.Outcomes[i].Reason = verdict.Interrupted
+	}
 }

@@ -1,4 +1,4 @@
-package check
+package bands
 
 import (
 	"math/big"
@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestBandsOf(t *testing.T) {
+func TestOf(t *testing.T) {
 	for _, c := range []struct {
 		cidr, usable                          string
 		offset                                int
@@ -29,7 +29,7 @@ func TestBandsOf(t *testing.T) {
 		{"fd00::/112", "65535", 256, "fd00::1", "fd00::100", "fd00::101", "fd00::ffff"},
 		{"fd00::/64", "18446744073709551615", 256, "fd00::1", "fd00::100", "fd00::101", "fd00::ffff:ffff:ffff:ffff"},
 	} {
-		b := BandsOf(netip.MustParsePrefix(c.cidr))
+		b := Of(netip.MustParsePrefix(c.cidr))
 		if b.Usable.String() != c.usable || b.Offset != c.offset || b.First.String() != c.first || b.StaticLast.String() != c.staticLast ||
 			b.DynamicFirst.String() != c.dynamicFirst || b.Last.String() != c.last {
 			t.Errorf("%s: got %+v", c.cidr, b)
@@ -45,7 +45,7 @@ func TestBandsPartitionTheRange(t *testing.T) {
 			base, bits = netip.MustParseAddr("fd00::"), rapid.IntRange(64, 128).Draw(t, "bits6")
 		}
 		cidr := netip.PrefixFrom(base, bits)
-		b := BandsOf(cidr)
+		b := Of(cidr)
 		if b.Usable.Sign() == 0 {
 			return
 		}
@@ -56,16 +56,4 @@ func TestBandsPartitionTheRange(t *testing.T) {
 			t.Fatalf("%s in %s: static %v, dynamic %v, usable %v", addr, cidr, static, dynamic, inside)
 		}
 	})
-}
-
-func TestSampleSizesFollowFromTheBound(t *testing.T) {
-	if n := TrialsUntil(0.5); n != 30 { // 2^-30 < 1e-9 < 2^-29
-		t.Errorf("TrialsUntil(0.5) = %d", n)
-	}
-	if n := TrialsUntil(1); n != 1 {
-		t.Errorf("TrialsUntil(1) = %d", n)
-	}
-	if n := OrderedBy(); n != 13 { // 1/13! < 1e-9 < 1/12!
-		t.Errorf("OrderedBy() = %d", n)
-	}
 }

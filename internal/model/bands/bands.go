@@ -1,4 +1,5 @@
-package check
+// Package bands divides a Service CIDR or a node port range into the lower and the upper band, as the Kubernetes documentation does.
+package bands
 
 import (
 	"math/big"
@@ -21,8 +22,8 @@ type Bands struct {
 	Network, Broadcast netip.Addr
 }
 
-// BandsOf computes the bands of a Service CIDR: offset min(max(16, size/16), 256) with the CIDR size 2^k.
-func BandsOf(cidr netip.Prefix) Bands {
+// Of computes the bands of a Service CIDR: offset min(max(16, size/16), 256) with the CIDR size 2^k.
+func Of(cidr netip.Prefix) Bands {
 	cidr = cidr.Masked()
 	hostBits := uint(cidr.Addr().BitLen() - cidr.Bits())
 	size := new(big.Int).Lsh(big.NewInt(1), hostBits)
@@ -75,4 +76,13 @@ func AddressPlus(addr netip.Addr, n *big.Int) netip.Addr {
 	buf := sum.FillBytes(make([]byte, addr.BitLen()/8))
 	out, _ := netip.AddrFromSlice(buf)
 	return out
+}
+
+// OfNodePorts returns the size of a node port range's lower band (KEP-3668): min(max(16, size/32), 128), or 0 for at most 16 ports.
+func OfNodePorts(first, last int) int {
+	size := last - first + 1
+	if size <= 16 {
+		return 0
+	}
+	return min(max(16, size/32), 128)
 }

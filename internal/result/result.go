@@ -1,18 +1,34 @@
-package check
+// Package result has the record of one run of one check, as report.json stores it. Code that only reads results imports it
+// in place of package check, and so does not link Ginkgo.
+package result
 
 import (
-	"context"
 	"encoding/json"
 	"slices"
-	"sync"
-	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
+
+// Addresses lists allocated cluster IPs as evidence, for the charts and the statistics of a report.
+type Addresses struct {
+	ServiceCIDR string `json:"serviceCIDR"`
+	// Offsets are the distances of the addresses from the network address, in order of allocation.
+	Offsets []int `json:"offsets"`
+	// Concurrent counts the leading Offsets that were allocated by concurrent requests. Their order has no meaning.
+	Concurrent int `json:"concurrent,omitempty"`
+}
+
+// KeptNamespace is the Evidence.Name under which a failed check lists each namespace that it did not delete (Setup.KeepFailed).
+const KeptNamespace = "kept namespace"
+
+// EarlierAttempt names the evidence that says why a check was repeated.
+const EarlierAttempt = "first attempt"
+
+// Interrupted is the reason of a verdict that an interruption left unknown.
+const Interrupted = "interrupted"
 
 // Verdict is what a check says of a candidate.
 type Verdict string
@@ -49,8 +65,7 @@ type Result struct {
 	// Outcomes are what the check has shown about each requirement; Verdict, Untested and Failure summarize them. They are
 	// omitted for a plain pass and in older reports, so read them with Recorded.
 	Outcomes []Outcome `json:"outcomes,omitempty"`
-	// Attempts are the earlier runs of the check, and Outage is set if the API server went down during this one. Their Go types
-	// are not a stable API.
+	// Attempts are the earlier runs of the check, and Outage is set if the API server went down during this one.
 	Attempts []verdict.Attempt `json:"attempts,omitempty"`
 	Outage   *verdict.Outage   `json:"outage,omitempty"`
 	// Passed is only in stored reports.
@@ -81,7 +96,8 @@ type Omission struct {
 	// TestedBy is what would test it, such as "--outside".
 	TestedBy string `json:"testedBy,omitempty"`
 
-	code verdict.Reason
+	// Code is the reason of the outcomes that it leaves untested.
+	Code verdict.Reason `json:"-"`
 }
 
 // Gap is a requirement that a check did not test: no assertion about it ran, or its essential cases were left out.
@@ -90,7 +106,8 @@ type Gap struct {
 	Reason      string  `json:"reason"`
 	TestedBy    string  `json:"testedBy,omitempty"`
 
-	code verdict.Reason
+	// Code is the reason of the outcomes that it leaves untested.
+	Code verdict.Reason `json:"-"`
 }
 
 // Gap returns why the check did not test one of its requirements although it tested others, or nil.
@@ -126,7 +143,7 @@ type Failure struct {
 	Reproduce []string `json:"reproduce,omitempty"`
 	// Offending is the request whose response was wrong, as a kubectl command. A read follows the write that it observes.
 	Offending []string `json:"offending,omitempty"`
-	// Transcript is what `conformance report defect --script` makes a script from. Its Go type is not a stable API.
+	// Transcript is what `conformance report defect --script` makes a script from.
 	Transcript *transcript.Transcript `json:"transcript,omitempty"`
 }
 
@@ -169,7 +186,7 @@ type Evidence struct {
 	// Addresses are set where the observation is of addresses that were handed out.
 	Addresses *Addresses `json:"addresses,omitempty"`
 	// Timeline is set where the observation is of who answered whom in the course of the check.
-	Timeline *Timeline `json:"timeline,omitempty"`
+	Timeline *timeline.Timeline `json:"timeline,omitempty"`
 }
 
 // Convergence records how long a condition took to hold.
@@ -177,25 +194,6 @@ type Convergence struct {
 	What    string  `json:"what"`
 	Seconds float64 `json:"seconds"`
 }
-
-// Event reports the progress of a run: a check that starts (Result nil), ends, or is postponed to a second attempt (Result nil).
-type Event struct {
-	Check       string    `json:"check"`
-	ServiceCIDR string    `json:"serviceCIDR,omitempty"`
-	Time        time.Time `json:"time"`
-	Result      *Result   `json:"result,omitempty"`
-	// Transient says that the environment left the result unknown by what may pass: a request that was given up, a timeout, too little memory.
-	Transient bool `json:"transient,omitempty"`
-	// Disturbed says that some requirement is undecided because something else interfered with the check, as its reason shows.
-	Disturbed bool `json:"disturbed,omitempty"`
-	// Postponed is why the check that ended is unknown so far. It runs once more at the end of the run.
-	Postponed string `json:"postponed,omitempty"`
-	// Step says how far a check is that has already started. Such events are sent only with Setup.ReportSteps.
-	Step *Step `json:"step,omitempty"`
-}
-
-// DisplayName is the name of the check and, if it has one, its range.
-func (e Event) DisplayName() string { return DisplayName(e.Check, e.ServiceCIDR) }
 
 // DisplayName is the name of the check and, if it has one, its Service CIDR.
 func (r *Result) DisplayName() string { return DisplayName(r.Check, r.ServiceCIDR) }
@@ -206,75 +204,4 @@ func DisplayName(check, serviceCIDR string) string {
 		return check
 	}
 	return check + " [" + serviceCIDR + "]"
-}
-
-// Sink receives the events of a run. It is called from one goroutine at a time.
-type Sink func(Event)
-
-// Setup is everything that a run needs to know before its checks are declared.
-type Setup struct {
-	// Candidate is what is under test.
-	Candidate candidate.Candidate
-	// Sink receives every result; nil drops them (the Ginkgo report still tells passed from failed).
-	Sink Sink
-	// ReportSteps also sends it events with a Step.
-	ReportSteps bool
-	// ServiceCIDRs, if set, replace the ranges of every check that can be run on any range. An entry is one range or
-	// two joined by a comma (dual stack).
-	ServiceCIDRs []string
-	// OnlyServiceCIDRs leaves out checks that name other ranges and cannot be run on these: of an example of the documents, or of both families.
-	OnlyServiceCIDRs bool
-	// Slow includes checks that take long (filling a /16).
-	Slow bool
-	// Essential limits Slow to what decides a MUST: no slow check of a SHOULD or a MAY, and no larger samples.
-	Essential bool
-	// Smoke asks for small samples, even where no other check makes up for them.
-	Smoke bool
-	// Explore, if it is set, selects the checks with the option Exploring in place of all others, and is how long each searches.
-	Explore time.Duration
-	// Select decides which checks run; nil selects all.
-	Select func(Declaration) bool
-	// SelectRange decides on which of its ranges a selected check runs, "" being that of a check without; nil selects all.
-	SelectRange func(d Declaration, serviceCIDR string) bool
-	// Take is asked before each selected check starts, and says whether this process runs it. nil runs all.
-	Take func() bool
-	// Again are names of checks that run a second time; only these run. nil is the first attempt of all.
-	Again []string
-	// Round counts how often the workers were restarted. It keeps the namespaces of each round apart.
-	Round int
-	// Priorities, by DisplayName, replace the default order of the checks. The highest starts first.
-	Priorities map[string]int
-	// KnownBugs are the known deviations that are in force. Their Go type is not a stable API.
-	KnownBugs []bug.Known
-	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
-	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.
-	Failed func() []spec.ID
-	// Triggers adds to those that the checks of the run have found, and returns them all. Nil shares none. Its Go type is not a
-	// stable API.
-	Triggers func(add []verdict.Trigger) []verdict.Trigger
-	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
-	Context context.Context
-	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.
-	MaxWait time.Duration
-	// KeepFailed gives each check a namespace of its own, which stays if the check fails.
-	KeepFailed bool
-	// Features are the features that the candidate claims; nil claims all.
-	Features []string
-	// Profiles are the profiles that the candidate claims, of which optional features are a part; nil claims all.
-	Profiles []spec.Profile
-	// RunID distinguishes the objects of this run, a DNS label of at most 10 characters; empty makes one.
-	RunID string
-	// Version is the version of the suite, for the User-Agent.
-	Version string
-	// Requests is how many of its last requests each result tells; 0 tells a few of a failure only.
-	Requests int
-	// Beside is set where other shards of the run may be at work on the same candidate. Numbers that checks name are
-	// then divided among the shards.
-	Beside candidate.Shard
-
-	admission *candidate.Admission // of the candidate
-	ignored   []string             // see candidate.Description.Unserved
-	unserved  *sync.Map            // the optional paths that it does not serve, as keys
-	violated  *sync.Map            // the violations of invariants that this worker has reported
-	givenIPs  *sync.Map            // the addresses that FreeClusterIPs has given to its checks
 }
