@@ -205,15 +205,13 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 			continue
 		}
 		n.notePathWorks(&cases[i], false)
-		own := withoutOtherFailures(unmet, seen, func(other int) bool { return other == len(failed) || blamed(failed[other]) == id })
-		table, lines, recorded := n.describeCases(what, bound/4, relapses, elementsAt(unmet, own), elementsAt(seen, own))
+		uses := n.featuresOfCase(&cases[i])
 		if len(pods) > 1 { // report the original case, whose settings may matter
-			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
+			n.failAndContinue(id, uses, step, within, 0, cases[i:i+1], outcomes[i:i+1])
+			continue
 		}
-		recordFailureAndContinue(Finding{
-			Requirement: id, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: lines,
-			Observations: recorded, Context: n.trafficContext(recorded),
-		})
+		own := withoutOtherFailures(unmet, seen, func(other int) bool { return other == len(failed) || blamed(failed[other]) == id })
+		n.failAndContinue(id, uses, what, bound/4, relapses, elementsAt(unmet, own), elementsAt(seen, own))
 	}
 	// A path that is broken through one node also explains the failed cases that use it through another.
 	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isPathBroken(&cases[i]) })

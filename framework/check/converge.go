@@ -105,7 +105,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	})
 	defer watch.Stop()
 	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
-	// w.Until does the polling. Eventually makes a single attempt, and is used only because users' known-deviations files match its message format.
+	// w.Until does the polling. Eventually makes a single attempt, which ends at the first failed assertion.
 	r := w.Until(watch, func(bool) bool {
 		return g.Eventually(attempt).WithTimeout(0).WithPolling(time.Hour).Should(gomega.Succeed(), "%s: not met within %s", what, limit)
 	})

@@ -20,9 +20,9 @@ func Example() {
 		fmt.Printf("%s (sample of %d): met is %t if only a answers\n", want.Text, want.Shots, want.Met(onlyA))
 	}
 	// Output:
-	// answered by a, b (sample of 3): met is true if only a answers
+	// answered by a or b (sample of 3): met is true if only a answers
 	// answered by each of a, b (sample of 31): met is false if only a answers
-	// dropped (sample of 1): met is false if only a answers
+	// no answer (dropped) (sample of 1): met is false if only a answers
 }
 
 // A suite declares its checks at package level, with `var _ = ginkgo.Describe(...)`. Package gotest runs them from a Go test.

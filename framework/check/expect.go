@@ -69,7 +69,7 @@ const ConvergenceBound = 30 * time.Second
 
 // Expect asserts that all cases hold together within ConvergenceBound, and still hold when they are sent again. The parameter what names
 // the change, such as "the Service is created", and labels the recorded convergence time. Expect returns the outcomes of the
-// last poll. On failure, the check ends with a table of expected and observed results. If a case expects no response, Expect
+// last poll. On failure, the check ends, and the report shows a table of expected and observed results. If a case expects no response, Expect
 // also verifies that its client can reach a pod IP. If the client cannot, the check is inconclusive.
 func (n *Network) Expect(ctx context.Context, what string, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
@@ -182,7 +182,7 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 }
 
 // handleFailedCases handles a failed assertion. If every failed case counts against another requirement, it returns their indexes and the
-// check continues. Otherwise it ends the check, with a table of the cases as the message and the state of the nodes as evidence.
+// check continues. Otherwise it ends the check, with the state of the nodes as evidence.
 func (n *Network) handleFailedCases(ctx context.Context, what string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (reassigned []int) {
 	ginkgo.GinkgoHelper()
 	n.PodsLive(ctx)
@@ -196,16 +196,14 @@ func (n *Network) handleFailedCases(ctx context.Context, what string, within tim
 	n.Diagnose(ctx, destinations...)
 	unexplained := n.diagnosePaths(ctx, what, within, cases, outcomes, failed)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
-		table, seen, recorded := n.describeCases(what, within, relapses, cases, outcomes)
 		uses := n.featureSetsOfFailedCases(cases, outcomes)
-		note(func(*ledger) { current.unmetUses, current.seen = uses, seen })
-		noteCases(recorded...)
-		ginkgo.Fail(table)
+		note(func(*ledger) { current.unmetUses = uses })
+		noteCases(n.toReportCases(what, within, relapses, cases, outcomes)...)
+		ginkgo.Fail(describeFailedCases(what, within, relapses, cases, outcomes))
 	}
 	for _, i := range unexplained {
 		own := withoutOtherFailures(cases, outcomes, func(k int) bool { return cases[k].Decides == cases[i].Decides })
-		table, seen, recorded := n.describeCases(what, within, relapses, elementsAt(cases, own), elementsAt(outcomes, own))
-		recordFailureAndContinue(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: seen, Observations: recorded, Context: n.trafficContext(recorded)})
+		n.failAndContinue(cases[i].Decides, n.featuresOfCase(&cases[i]), what, within, relapses, elementsAt(cases, own), elementsAt(outcomes, own))
 	}
 	return failed
 }
@@ -231,15 +229,15 @@ func (n *Network) Diagnose(ctx context.Context, unmet ...netip.AddrPort) {
 	}
 }
 
-// maxTableBodyLength is the longest HTTP response body that a failure message shows.
-const maxTableBodyLength = 200
+// maxShownBodyLength is the longest HTTP response body that a failure message shows.
+const maxShownBodyLength = 200
 
 func describeHTTP(a *candidate.HTTPAnswer) string {
 	text := fmt.Sprintf("HTTP %d", a.Code)
 	if weight := http.Header(a.Header).Get("X-Load-Balancing-Endpoint-Weight"); weight != "" {
 		text += ", weight " + weight
 	}
-	if body := strings.Join(strings.Fields(a.Body), " "); body != "" && len(body) <= maxTableBodyLength {
+	if body := strings.Join(strings.Fields(a.Body), " "); body != "" && len(body) <= maxShownBodyLength {
 		text += ", " + body
 	}
 	return text

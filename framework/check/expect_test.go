@@ -38,7 +38,7 @@ func TestDescribeSumsOutcomesUp(t *testing.T) {
 		"2× HTTP 503, 1× dropped":                                     {httpOutcome(503), dropped, httpOutcome(503)},
 		`1× HTTP 200, weight 4, {"localEndpoints": 4}`: {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{
 			Code: 200, Header: http.Header{"X-Load-Balancing-Endpoint-Weight": {"4"}}, Body: "{\"localEndpoints\":\n 4}\n"}}},
-		"1× HTTP 404": {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: 404, Body: strings.Repeat("x", maxTableBodyLength+1)}}},
+		"1× HTTP 404": {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: 404, Body: strings.Repeat("x", maxShownBodyLength+1)}}},
 		"1× by a on 8080, seen from 10.0.0.1, 1× by b on 8080, seen from 10.0.0.1, 1× by c on 8080, seen from 10.0.0.1, " +
 			"1× by d on 8080, seen from 10.0.0.1, 1× refused, 1× dropped, 2 more outcomes": kinds,
 	} {
@@ -609,7 +609,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	}, wantResult{verdict: result.NonConformant, message: []string{"answered by an unexpected responder"}})
 	declareCheck("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
 		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: result.NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, extraAssertions: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: result.NonConformant, message: []string{"when: a node has gone\nnot met\nhost of node-0 to "}, extraAssertions: func(t *testing.T, f checkRun) {
 		if f.calls != 2 || f.virtualTime != 0 { // one Send call for the poll, and one for the control requests
 			t.Errorf("looked %d times in %s", f.calls, f.virtualTime)
 		}
@@ -644,7 +644,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return answerFrom("a")
 		}
 		net.Expect(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: result.NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "✗", "3× refused"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "3× refused"}})
 	declareCheck("that ceases to hold does not accuse one that holds", func(ctx context.Context, net *Network) {
 		pods := []candidate.Pod{podNamed("p0"), podNamed("p1")}
 		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
@@ -662,7 +662,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))},
 			Case{From: Host("node-1"), To: netip.MustParseAddrPort("10.96.0.8:80"), Want: AnsweredByEach(pods...)},
 		)
-	}, wantResult{verdict: result.NonConformant, message: []string{"✗  host of node-0  10.96.0.7:80/TCP", "✓  host of node-1  10.96.0.8:80/TCP"}})
+	}, wantResult{verdict: result.NonConformant, message: []string{"host of node-0 to 10.96.0.7:80/TCP"}, extraAssertions: secondCasePassed})
 })
 
 var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
@@ -676,8 +676,7 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 	}, wantResult{
 		verdict: result.NonConformant,
 		message: []string{
-			"after: the Service is created\nnot met within 30s\n", "✗  host of node-0  10.96.0.7:80/TCP", "answered by backend", "3× dropped",
-			"✓  host of node-0  10.1.0.1:8080/TCP",
+			"after: the Service is created\nnot met within 30s\nhost of node-0 to 10.96.0.7:80/TCP: expected answered by backend, observed 3× dropped",
 		},
 		extraAssertions: func(t *testing.T, f checkRun) {
 			if !slices.Contains(f.Evidence, result.Evidence{Name: "diagnosis of 10.96.0.7:80", Value: "the rules of 10.96.0.7:80"}) || len(f.Evidence) != 2 || !hasControlEvidence(f.Result) {
@@ -692,6 +691,12 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 		},
 	})
 })
+
+func secondCasePassed(t *testing.T, f checkRun) {
+	if cases := f.Outcomes[0].Observations; len(cases) != 2 || !cases[1].Met || strings.Contains(f.Failure.Message, cases[1].Destination.Address) {
+		t.Errorf("got the cases %+v and the message %q", cases, f.Failure.Message)
+	}
+}
 
 type failureIgnoringT struct{}
 
@@ -759,5 +764,12 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 				want.extraAssertions(t, f)
 			}
 		})
+	}
+}
+
+func TestAFailureMessageListsOnlySomeOfManyCases(t *testing.T) {
+	got := failureMessage("a change", time.Second, 0, slices.Repeat([]string{"wrong"}, maxListedCases+60))
+	if strings.Count(got, "wrong") != maxListedCases || !strings.HasSuffix(got, "\nand 60 more") {
+		t.Errorf("got\n%s", got)
 	}
 }

@@ -69,7 +69,7 @@ func (n *Network) mayStopAtKnownFailure(limit time.Duration) (expected bool) {
 type Observation struct {
 	// Outcomes is nil if the case was skipped, because it needs an unclaimed feature or something that the environment lacks.
 	Outcomes []candidate.Outcome
-	// Failure is the failure message, a table of the expected and observed result. It is empty if the case passed.
+	// Failure is the failure message, with the expected and observed result. It is empty if the case passed.
 	Failure string
 	// Case holds the expected and observed result in structured form, for Finding.Observations. Its Go type is not a stable API.
 	Case verdict.Case
@@ -131,7 +131,7 @@ func (n *Network) observations(what string, waited wait.Result, count int, place
 		o := &all[places[k]]
 		o.Outcomes, o.Case = outcomes[k], c
 		if !c.Met {
-			o.Failure = formatCaseTable(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
+			o.Failure = describeFailedCases(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
 		}
 	}
 	return all
@@ -150,7 +150,6 @@ type Finding struct {
 	// Context, if set, replaces the objects and steps that would be derived from the check's requests. Its Go type is not a stable API.
 	Context *verdict.Context
 
-	cases []result.CaseSeen
 	// journal holds the requests that led to a Violation.
 	journal *journal
 	// confirmed is set if no outside event, such as an API server outage, had disturbed the check when it saw the failure.
@@ -192,12 +191,11 @@ func (r *running) addFindingsToFailure(failure *result.Failure) {
 	var commands []string
 	failure.Uses = nil
 	for _, f := range firstFindingPerRequirement(r.findings) {
-		failure.Cases, commands = append(failure.Cases, f.cases...), append(commands, f.Commands...)
-		if r.diagnosed || f.cases != nil {
+		commands = append(commands, f.Commands...)
+		if r.diagnosed || slices.ContainsFunc(f.Observations, func(c verdict.Case) bool { return c.Client.Kind != "" }) {
 			failure.Uses = append(failure.Uses, f.Uses)
 		}
 	}
-	failure.Cases = failure.Cases[:min(len(failure.Cases), maxTableRows)]
 	if r.diagnosed {
 		failure.Reproduce = commands
 	}

@@ -66,8 +66,7 @@ func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, out
 	missing := !slices.ContainsFunc(seen[0], isAnsweredByPod)
 	setup.unserved.Store(hostPath, missing)
 	if missing {
-		table, lines, recorded := n.describeCases(what, bound/4, relapses, failed, seen)
-		recordFailureAndContinue(Finding{Requirement: spec.ProxyHostAccessDeclared, Message: table, cases: lines, Observations: recorded, Context: n.trafficContext(recorded)})
+		n.failAndContinue(spec.ProxyHostAccessDeclared, nil, what, bound/4, relapses, failed, seen)
 	}
 	return missing
 }

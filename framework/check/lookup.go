@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -205,7 +204,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		within += r.Limit - w.Limit
 		n.journalFailedQueries(lookups, got)
 		noteCases(n.lookupsToReportCases(what, within, r.Relapses, lookups, got)...)
-		ginkgo.Fail(answersTable(what, within, r.Relapses, lookups, got))
+		ginkgo.Fail(failureMessage(what, within, r.Relapses, describeWrongAnswers(lookups, got)))
 	}
 	Asserted()
 	markSetUpFinished()
@@ -303,26 +302,14 @@ func queryFailed(got candidate.Resolution) bool {
 	return got.Said == candidate.Unanswered || got.Said == candidate.Failed
 }
 
-// answersTable formats the expected and observed answer of each lookup, and marks the wrong ones.
-func answersTable(what string, within time.Duration, relapses int, lookups []Lookup, got []candidate.Resolution) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "after: %s\n", what)
-	if relapses > maxStableRelapses {
-		fmt.Fprintf(&b, "the expected state was reached %d times but never remained stable\n", relapses)
-	} else {
-		fmt.Fprintf(&b, "not met within %s\n", within)
-	}
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "\tname\ttype\texpected\tobserved")
+// describeWrongAnswers returns a line for each lookup whose answer is wrong.
+func describeWrongAnswers(lookups []Lookup, got []candidate.Resolution) (lines []string) {
 	for i, l := range lookups {
-		mark := "✓"
 		if !l.Want.Met(l.Question, got[i]) {
-			mark = "✗"
+			lines = append(lines, fmt.Sprintf("%s %s: expected %s, observed %s", l.Name, l.Type, l.Want.Text, describeAnswer(got[i])))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", mark, l.Name, l.Type, l.Want.Text, describeAnswer(got[i]))
 	}
-	w.Flush()
-	return strings.TrimRight(b.String(), "\n")
+	return lines
 }
 
 func describeAnswer(got candidate.Resolution) string {

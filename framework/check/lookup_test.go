@@ -187,16 +187,16 @@ var _ = ginkgo.Describe("records", func() {
 	}, appLookup), wantResult{verdict: result.NonConformant, message: []string{"not met within 30s\n"}})
 	declareCheck("that are others are a violation", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution { return answerWithAddresses(q.Name, "10.96.0.8") }, appLookup),
 		wantResult{verdict: result.NonConformant, message: []string{
-			"after: the Service is created\nnot met within 30s\n", "✗  app.ns.svc  A", "10.96.0.7", "10.96.0.8",
+			"after: the Service is created\nnot met within 30s\n", "app.ns.svc A", "10.96.0.7", "10.96.0.8",
 		}})
 	declareCheck("that cease to be are a violation", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
 		if fakeCandidate.calls%2 == 0 {
 			return emptyAnswer(candidate.NoName)
 		}
 		return answerWithAddresses(q.Name, "10.96.0.7")
-	}, appLookup), wantResult{verdict: result.NonConformant, message: []string{" times but never remained stable\n", "✗", "no such name"}})
+	}, appLookup), wantResult{verdict: result.NonConformant, message: []string{" times but never remained stable\n", "no such name"}})
 	declareCheck("that a server withholds which answers others are a violation", bodyExpectingRecords(resolverWithWorkingControl(emptyAnswer(candidate.Unanswered)), appLookup),
-		wantResult{verdict: result.NonConformant, message: []string{"✗  app.ns.svc", "no answer"}})
+		wantResult{verdict: result.NonConformant, message: []string{"app.ns.svc", "no answer"}})
 	declareCheck("of a server that answers nothing are unknown",
 		bodyExpectingRecords(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.Unanswered) }, appLookup),
 		wantResult{verdict: result.Unknown, reason: "control: the cluster DNS does not respond to kubernetes.default.svc A: no answer"})
@@ -210,5 +210,5 @@ var _ = ginkgo.Describe("records", func() {
 		bodyExpectingRecords(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.NoName) }, deletedServiceLookup),
 		wantResult{verdict: result.Unknown, reason: "control: the cluster DNS cannot resolve"})
 	declareCheck("that are there are not absent", bodyExpectingRecords(resolverWithWorkingControl(answerWithAddresses("gone.ns.svc", "10.96.0.9")), deletedServiceLookup),
-		wantResult{verdict: result.NonConformant, message: []string{"✗  gone.ns.svc", "no records", "10.96.0.9"}})
+		wantResult{verdict: result.NonConformant, message: []string{"gone.ns.svc", "no records", "10.96.0.9"}})
 })

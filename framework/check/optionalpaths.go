@@ -143,14 +143,13 @@ func (n *Network) notePartlyServed(what string, waited wait.Result, one []Case, 
 	}
 	p, _ := n.optionalPath(&one[0])
 	n.partlyServedPaths.Store(p, true)
-	table, lines, recorded := n.describeCases(what, waited.Limit, waited.Relapses, one, outcomes)
 	if id := p.optionalRequirement(); id != "" {
 		if n.isBackend(one[0].From.Pod) {
 			id = spec.ProxyHairpinDeclared
 		}
-		recordFailureAndContinue(Finding{Requirement: id, Message: table, Uses: n.featuresOfCase(&one[0]), cases: lines, Observations: recorded, Context: n.trafficContext(recorded)})
+		n.failAndContinue(id, n.featuresOfCase(&one[0]), what, waited.Limit, waited.Relapses, one, outcomes)
 	} else {
-		Record("optional path", "%s", table)
+		Record("optional path", "%s", describeFailedCases(what, waited.Limit, waited.Relapses, one, outcomes))
 	}
 }
 

@@ -168,7 +168,7 @@ func (r *running) outcomeOf(id spec.ID, end result.Outcome) result.Outcome {
 
 // buildFailure returns what a person needs to understand and repeat the failures of a check.
 func (r *running) buildFailure(failures []result.Outcome, end result.Outcome, location string) *result.Failure {
-	f := &result.Failure{Message: findingsText(r.findings), Location: location, Uses: r.unmetUses, Cases: r.seen}
+	f := &result.Failure{Message: findingsText(r.findings), Location: location, Uses: r.unmetUses}
 	if end.State == verdict.Violated {
 		f.Message = strings.TrimSpace(failures[0].Evidence + "\n\n" + f.Message)
 	}

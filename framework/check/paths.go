@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -192,7 +193,7 @@ func (n *Network) recordLeftOut(s *caseSelection) {
 		return
 	}
 	if unclaimed, count := summarizeUnclaimed(s.omitted); count > 0 {
-		Record("skipped", "%d of %d cases, because they require %s", count, len(s.cases)+len(s.omitted), joinTruncated(unclaimed, len(unclaimed)))
+		Record("skipped", "%d of %d cases, because they require %s", count, len(s.cases)+len(s.omitted), strings.Join(unclaimed, ", "))
 	}
 	if why := unservedPathOmissions[spec.FeatureExternalIPs]; slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.missing == why }) {
 		Record("skipped", "some cases, because %s", why.Reason)

@@ -108,8 +108,6 @@ type running struct {
 	declared      *Declaration
 	// unmetUses are the features that the unmet cases of a demand use, one list for each kind of case.
 	unmetUses [][]string
-	// seen are the cases of an unmet demand.
-	seen []result.CaseSeen
 	// recorder is set for a check with a timeline.
 	recorder *timeline.Recorder
 	// shortage says how short of memory or CPU the machine was during a traffic check or a wait that timed out; empty if it was not.
@@ -370,7 +368,7 @@ func judge(report ginkgo.SpecReport) {
 	if r.Verdict != result.NotApplicable {
 		r.Omitted = current.omitted
 	}
-	if t, requests := current.recorder.Timeline(func(c candidate.Client) string { return clientsText([]candidate.Client{c}) }); t != nil && r.Verdict != result.NotApplicable && r.Verdict != result.NotJudged {
+	if t, requests := current.recorder.Timeline(clientText); t != nil && r.Verdict != result.NotApplicable && r.Verdict != result.NotJudged {
 		r.Evidence = append(r.Evidence, result.Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
 	}
 	if setup.Requests > 0 && current.cp != nil {

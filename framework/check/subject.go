@@ -20,7 +20,7 @@ import (
 //
 //	Expect(moved, check.As("clients that moved to another backend, of %d", n)).NotTo(BeZero())
 //
-// A Subject is formatted only if the assertion fails, and does not change the message that a known deviation's `symptom` regexp matches.
+// A Subject is formatted only if the assertion fails.
 type Subject struct {
 	name, step, expected, observed lazyText
 	// object is the API object whose field is asserted on, and assertionDescription describes that assertion.

@@ -1,16 +1,16 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/onsi/ginkgo/v2"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -20,7 +20,7 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 		c := &cases[i]
 		all = append(all, verdict.Case{
 			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > maxStableRelapses, Client: n.clientOf(c), Destination: n.destinationOf(c),
-			Expected: verdict.Observation{Text: cmp.Or(c.Want.readableText, c.Want.Text)}, Observed: verdict.Observation{Results: n.tallyOutcomes(&c.Want, outcomes[i])},
+			Expected: verdict.Observation{Text: c.Want.Text}, Observed: verdict.Observation{Results: n.tallyOutcomes(&c.Want, outcomes[i])},
 		})
 	}
 	if !slices.ContainsFunc(all, func(c verdict.Case) bool { return !c.Met }) {
@@ -139,7 +139,49 @@ func (n *Network) addressTextWithNodeName(a netip.Addr) string {
 	return a.String()
 }
 
-// describeCases returns the cases of a failed assertion in three forms: a formatted table, the rows of that table, and structured records.
-func (n *Network) describeCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (string, []result.CaseSeen, []verdict.Case) {
-	return formatCaseTable(step, within, relapses, cases, outcomes), tableRowsForReport(cases, outcomes), n.toReportCases(step, within, relapses, cases, outcomes)
+// maxStableRelapses is how many times the cases may pass and then fail again before the failure message calls the result unstable.
+const maxStableRelapses = 3
+
+// maxListedCases limits the failed cases in a message. Reports show a table of the recorded cases instead of the message.
+const maxListedCases = 40
+
+// failureMessage says what an assertion waited for, and for how long. It has a line for each failed case.
+func failureMessage(step string, within time.Duration, relapses int, failed []string) string {
+	heading := fmt.Sprintf("when: %s\nnot met", step)
+	if relapses > maxStableRelapses {
+		heading = fmt.Sprintf("after: %s\nthe expected state was reached %d times but never remained stable", step, relapses)
+	} else if within > 0 {
+		heading = fmt.Sprintf("after: %s\nnot met within %s", step, within)
+	}
+	if more := len(failed) - maxListedCases; more > 0 {
+		failed = append(failed[:maxListedCases], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(append([]string{heading}, failed...), "\n")
+}
+
+// describeFailedCases returns the message of a failed assertion on traffic.
+func describeFailedCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) string {
+	var failed []string
+	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
+		c := &cases[i]
+		failed = append(failed, fmt.Sprintf("%s to %s/%s%s: expected %s, observed %s", clientText(c.From), c.To, c.probe().Protocol, c.Path, c.Want.Text, describeOutcomes(outcomes[i])))
+	}
+	return failureMessage(step, within, relapses, failed)
+}
+
+// clientText names a client, and tells the addresses of an external one apart.
+func clientText(c candidate.Client) string {
+	if c.Gateway != "" && c.Address > 0 {
+		return fmt.Sprintf("%s (address %d)", c, c.Address+1)
+	}
+	return c.String()
+}
+
+// failAndContinue records that the cases fail requirement id, and lets the check go on. uses are the optional features that they need.
+func (n *Network) failAndContinue(id spec.ID, uses []string, step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) {
+	ginkgo.GinkgoHelper()
+	recorded := n.toReportCases(step, within, relapses, cases, outcomes)
+	recordFailureAndContinue(Finding{
+		Requirement: id, Message: describeFailedCases(step, within, relapses, cases, outcomes), Uses: uses, Observations: recorded, Context: n.trafficContext(recorded),
+	})
 }

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"net/netip"
@@ -29,8 +28,6 @@ type Want struct {
 	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
 	AboutSource, AboutPort bool
 
-	// readableText, if set, is shown to users instead of Text. Text itself cannot be reworded, because known-deviations files match it.
-	readableText string
 	// backends, if set, is how many backends may answer. It lets a wait enlarge the sample; see withSampleSizes.
 	backends int
 }
@@ -56,7 +53,7 @@ func (w *Want) weakened() (still Want, ok bool) {
 		return *w, false
 	}
 	if still.Text == "" {
-		still.Text, still.readableText = w.Text, w.readableText
+		still.Text = w.Text
 	}
 	still.AboutSource, still.AboutPort = w.AboutSource, w.AboutPort
 	return still, true
@@ -65,7 +62,7 @@ func (w *Want) weakened() (still Want, ok bool) {
 // AnsweredBy expects every request to be answered by one of the pods.
 func AnsweredBy(pods ...candidate.Pod) Want {
 	return Want{
-		Text: "answered by " + joinPodNames(pods), readableText: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, backends: len(pods),
+		Text: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, backends: len(pods),
 		Met: func(os []candidate.Outcome) bool { return allOutcomesMatch(os, answeredByPredicate(pods)) },
 	}
 }
@@ -87,11 +84,11 @@ func AnsweredByEach(pods ...candidate.Pod) Want {
 		requests = int(math.Ceil((math.Log(FalseAlarm) - math.Log(float64(len(pods)))) / math.Log(p)))
 	}
 	still := AnsweredBy(pods...)
-	plain := ""
+	text := "answered by each of " + joinPodNames(pods)
 	if len(pods) == 1 {
-		plain = still.readableText
+		text = still.Text
 	}
-	return Want{Text: "answered by each of " + joinPodNames(pods), readableText: plain, Shots: max(3, requests), backends: len(pods), Still: &still, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: text, Shots: max(3, requests), backends: len(pods), Still: &still, Met: func(os []candidate.Outcome) bool {
 		seen := map[candidate.PodName]bool{}
 		for _, o := range os {
 			seen[o.Pod] = true
@@ -149,7 +146,7 @@ func ConnectionRefused() Want {
 
 // Dropped expects every request to time out.
 func Dropped() Want {
-	return Want{Text: "dropped", readableText: "no answer (dropped)", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "no answer (dropped)", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	}}
 }
@@ -171,7 +168,7 @@ func NotBy(pods ...candidate.Pod) Want {
 
 // SeenFrom expects every request to be answered by a backend that saw one of the addresses as its source IP.
 func SeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, seen from %s", joinAddresses(addresses)), readableText: "the backend sees source IP " + joinAddresses(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "the backend sees source IP " + joinAddresses(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
@@ -180,7 +177,15 @@ func SeenFrom(addresses ...netip.Addr) Want {
 
 // NotSeenFrom expects every request to be answered by a backend that saw none of the addresses as its source IP.
 func NotSeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, not seen from %s", joinAddresses(addresses)), readableText: "the backend sees a source IP other than " + joinTruncated(addressTexts(addresses), 2), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
+	var texts []string
+	for _, a := range addresses {
+		texts = append(texts, a.String())
+	}
+	listed := strings.Join(texts, ", ")
+	if len(texts) > 2 {
+		listed = fmt.Sprintf("%s, %s and %d more", texts[0], texts[1], len(texts)-2)
+	}
+	return Want{Text: "the backend sees a source IP other than " + listed, AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && !slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
@@ -227,15 +232,15 @@ func AllOf(wants ...Want) Want {
 			return !slices.ContainsFunc(rechecks, func(w Want) bool { return !w.Met(os) })
 		}}
 	}
-	var texts, plain []string
+	var texts []string
 	for _, w := range wants {
-		texts, plain = append(texts, w.Text), append(plain, cmp.Or(w.readableText, w.Text))
+		texts = append(texts, w.Text)
 		all.Shots, all.backends = max(all.Shots, w.Shots), max(all.backends, w.backends)
 		all.AboutSource, all.AboutPort = all.AboutSource || w.AboutSource, all.AboutPort || w.AboutPort
 		all.Silent = all.Silent || w.Silent
 		all.ConnectionRefused = all.ConnectionRefused || w.ConnectionRefused
 	}
-	all.Text, all.readableText = strings.Join(texts, "; "), strings.Join(plain, "; ")
+	all.Text = strings.Join(texts, "; ")
 	return all
 }
 

@@ -71,7 +71,7 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 		met, unmet []outcomes
 	}{
 		{
-			AnsweredBy(a, b), "answered by a, b", false,
+			AnsweredBy(a, b), "answered by a or b", false,
 			[]outcomes{{answerFrom("a")}, {answerFrom("a"), answerFrom("b")}},
 			[]outcomes{{answerFrom("a"), answerFrom("c")}, {answerFrom("a"), dropped}, {stranger}, {refused}, {reset}},
 		}, {
@@ -79,7 +79,7 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 			[]outcomes{{answerFrom("a"), answerFrom("b")}, {answerFrom("b"), answerFrom("b"), answerFrom("a")}},
 			[]outcomes{{answerFrom("a"), answerFrom("a")}, {answerFrom("a"), answerFrom("b"), answerFrom("c")}, {answerFrom("a"), answerFrom("c")}, {answerFrom("a"), answerFrom("b"), dropped}, {answerFrom("a"), stranger}},
 		}, {
-			AnsweredByEach(a), "answered by each of a", false, []outcomes{{answerFrom("a")}}, []outcomes{{answerFrom("b")}, {dropped}},
+			AnsweredByEach(a), "answered by a", false, []outcomes{{answerFrom("a")}}, []outcomes{{answerFrom("b")}, {dropped}},
 		}, {
 			Evenly(a, b), "answered evenly by a, b (share 0.50 ± ", false,
 			[]outcomes{{answerFrom("a"), answerFrom("b")}},
@@ -93,7 +93,7 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 			[]outcomes{{refused}, {refused, unreachable}},
 			[]outcomes{{dropped}, {refused, dropped}, {answerFrom("a")}, {reset}},
 		}, {
-			Dropped(), "dropped", true, []outcomes{{dropped}, {dropped, dropped}}, []outcomes{{refused}, {unreachable}, {dropped, answerFrom("a")}, {reset}},
+			Dropped(), "no answer (dropped)", true, []outcomes{{dropped}, {dropped, dropped}}, []outcomes{{refused}, {unreachable}, {dropped, answerFrom("a")}, {reset}},
 		}, {
 			Unanswered(), "not answered", true,
 			[]outcomes{{dropped}, {refused, dropped, unreachable, reset}},
@@ -103,17 +103,17 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 			[]outcomes{{dropped}, {refused, answerFrom("c")}, {stranger}},
 			[]outcomes{{answerFrom("a")}, {dropped, answerFrom("b")}},
 		}, {
-			SeenFrom(two, one), "answered, seen from 10.0.0.2 or 10.0.0.1", false,
+			SeenFrom(two, one), "the backend sees source IP 10.0.0.2 or 10.0.0.1", false,
 			[]outcomes{{answerFrom("a"), answerFrom("b")}, {mapped}},
 			[]outcomes{{dropped}, {answerFrom("a"), refused}, {httpOutcome(200)}},
 		}, {
-			SeenFrom(two), "answered, seen from 10.0.0.2", false, nil, []outcomes{{answerFrom("a")}, {mapped}},
+			SeenFrom(two), "the backend sees source IP 10.0.0.2", false, nil, []outcomes{{answerFrom("a")}, {mapped}},
 		}, {
-			NotSeenFrom(two), "answered, not seen from 10.0.0.2", false,
+			NotSeenFrom(two), "the backend sees a source IP other than 10.0.0.2", false,
 			[]outcomes{{answerFrom("a")}, {mapped, answerFrom("b")}},
 			[]outcomes{{dropped}, {answerFrom("a"), refused}},
 		}, {
-			NotSeenFrom(two, one), "answered, not seen from 10.0.0.2 or 10.0.0.1", false, nil, []outcomes{{answerFrom("a")}, {mapped}},
+			NotSeenFrom(two, one), "the backend sees a source IP other than 10.0.0.2, 10.0.0.1", false, nil, []outcomes{{answerFrom("a")}, {mapped}},
 		}, {
 			OnPort(8080), "answered on port 8080", false,
 			[]outcomes{{answerFrom("a"), answerFrom("c")}},
@@ -121,7 +121,7 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 		}, {
 			HTTPStatus(503), "HTTP 503", false, []outcomes{{httpOutcome(503)}}, []outcomes{{httpOutcome(200)}, {answerFrom("a")}, {httpOutcome(503), dropped}},
 		}, {
-			AllOf(AnsweredBy(a, b, c), NotSeenFrom(two), OnPort(8080)), "answered by a, b, c; answered, not seen from 10.0.0.2; answered on port 8080", false,
+			AllOf(AnsweredBy(a, b, c), NotSeenFrom(two), OnPort(8080)), "answered by a or b or c; the backend sees a source IP other than 10.0.0.2; answered on port 8080", false,
 			[]outcomes{{answerFrom("a"), answerFrom("c")}},
 			[]outcomes{{onOther}, {answerFrom("d")}, {dropped}},
 		},
@@ -151,7 +151,7 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 
 func TestNoEndpointsFollowsTheDeclaration(t *testing.T) {
 	var n Network
-	for declared, want := range map[string]string{"reject": "refused", "drop": "dropped", "": "not answered"} {
+	for declared, want := range map[string]string{"reject": "refused", "drop": "no answer (dropped)", "": "not answered"} {
 		if w := n.NoEndpoints(declared); w.Text != want || !w.Silent {
 			t.Errorf("declared %q: demands %q, silent %v", declared, w.Text, w.Silent)
 		}

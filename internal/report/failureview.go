@@ -3,8 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"math"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -60,86 +58,6 @@ type detail struct {
 	Label    string
 	Lines    []string
 	Verbatim bool
-}
-
-// failureViews returns the failures that are not known deviations, MUSTs first. Requirements that fail together, or because of one another,
-// share a view.
-func (r *Report) failureViews() (views []failureView) {
-	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != result.NonConformant })
-	blocks := map[spec.ID]int{}
-	for _, root := range r.Roots {
-		blocks[root.Requirement] = root.Blocks
-	}
-	for _, b := range sixbehaviors.All() {
-		for i, id := range b.DefinedBy { // sort the requirements that define a headline behavior first, in their listed order
-			blocks[id] = math.MaxInt - i
-		}
-	}
-	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int {
-		return cmp.Or(cmp.Compare(weightByLevel[b.Level], weightByLevel[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
-	})
-	bugs := r.unexpectedBugs()
-	for _, q := range r.Requirements { // also show a requirement that is blamed on another failure but has its own bug
-		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
-		if q.Verdict == result.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
-			failed = append(failed, q)
-		}
-	}
-	for _, q := range failed {
-		checks, _ := r.FailedChecks(q.ID) // on error, checks is empty
-		byBug := map[int][]*CheckVerdict{}
-		for _, c := range checks {
-			if k := indexOfCoveringBug(bugs, c, q.ID); c.KnownDeviation == nil {
-				byBug[k] = append(byBug[k], c)
-			}
-		}
-		shown, isOwn := slices.Sorted(maps.Keys(byBug)), func(k int) bool { return k < 0 || bugs[k].Names(q.ID) }
-		for _, k := range shown {
-			if !isOwn(k) && slices.ContainsFunc(shown, isOwn) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
-				continue // skip this bug: it is shown under the failed requirement that it belongs to
-			}
-			own := r.failureView(q.ID, byBug[k])
-			if k >= 0 {
-				own.bug = bugs[k]
-			}
-			if i := slices.IndexFunc(views, func(v failureView) bool { return v.isSameBugAs(&own) }); i < 0 {
-				views = append(views, own)
-			} else if v := &views[i]; v.Requirement.ID != q.ID && !slices.Contains(v.Also, q.ID) {
-				v.Also = append(v.Also, q.ID)
-			}
-		}
-	}
-	for _, q := range r.Requirements {
-		i := slices.IndexFunc(views, func(v failureView) bool {
-			return slices.ContainsFunc(q.BlockedBy, func(id spec.ID) bool { return id == v.Requirement.ID || slices.Contains(v.Also, id) })
-		})
-		switch {
-		case i < 0, slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return f.ID == q.ID }):
-		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.KnownDeviation == nil && c.found().Violates(q.ID) }):
-			views[i].Also = append(views[i].Also, q.ID)
-		default:
-			views[i].Blocked = append(views[i].Blocked, q.ID)
-		}
-	}
-	return views
-}
-
-// isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms, so failures also match if
-// they concern the same Service field, or allocation counts in the same sixbehaviors.Behavior, unless their failed cases show distinct bugs.
-func (v *failureView) isSameBugAs(other *failureView) bool {
-	a, b := v.Requirement, other.Requirement
-	switch {
-	case v.bug.Typed() && v.bug == other.bug, a.ID != b.ID && v.Check.Violates(b.ID) && v.Check.For(b.ID).Failure.Message == v.message:
-		return true
-	case !v.bug.Typed() || v.Check.Suite == "proxy" || other.Check.Suite == "proxy" || v.bug.Apart(other.bug.Pattern):
-		return false
-	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && sixbehaviors.Of(a.ID) != "":
-		return sixbehaviors.Of(a.ID) == sixbehaviors.Of(b.ID)
-	}
-	return a.ID == b.ID || (v.bug.Observed == other.bug.Observed || v.bug.Request+other.bug.Request == "") &&
-		slices.ContainsFunc(a.Sources, func(source string) bool {
-			return strings.Contains(source, "#spec.") && slices.Contains(b.Sources, source)
-		})
 }
 
 // failureView describes the failure of requirement id, using the simplest of the given failed checks.

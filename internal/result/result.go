@@ -136,8 +136,7 @@ type Failure struct {
 	Message string `json:"message"`
 	// Location is the file:line of the demand that was not met.
 	Location string `json:"location"`
-	// Cases are what a demand on traffic expected and observed, with those first that are not met. They are at most 40,
-	// and each stands for all that fared alike.
+	// Cases is only in stored reports. Outcome.Observations has the cases of a failure.
 	Cases []CaseSeen `json:"cases,omitempty"`
 	// Reproduce are the requests before the failure as kubectl commands, without retries and repetitions.
 	Reproduce []string `json:"reproduce,omitempty"`
@@ -147,7 +146,7 @@ type Failure struct {
 	Transcript *transcript.Transcript `json:"transcript,omitempty"`
 }
 
-// CaseSeen is what clients met at destinations.
+// CaseSeen is a row of Failure.Cases.
 type CaseSeen struct {
 	Met      bool     `json:"met"`
 	Clients  string   `json:"clients"`

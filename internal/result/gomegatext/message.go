@@ -1,4 +1,4 @@
-// Package gomegatext rewrites Gomega's failure messages. Start with Plain. Expectations files match its output, so do not reword the output.
+// Package gomegatext rewrites Gomega's failure messages. Start with Plain.
 package gomegatext
 
 import (
