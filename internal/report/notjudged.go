@@ -142,17 +142,5 @@ func remedySuffix(by string) string {
 	if by == "" {
 		return ""
 	}
-	return " (needs " + remedyText(by) + ")"
-}
-
-// remedyText returns the display text for a JudgedBy value, which says what a run needs to test a check. The values of the check.By constants
-// are part of the released API, so they are reworded here and not at their declaration.
-func remedyText(by string) string {
-	switch by {
-	case result.ByImplementation:
-		return "a declaration in the --implementation file"
-	case result.ByFreeRange:
-		return "more free cluster IPs or node ports"
-	}
-	return visible(by)
+	return " (needs " + visible(by) + ")"
 }

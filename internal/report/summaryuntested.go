@@ -41,7 +41,7 @@ func (r *Report) untestedItems() (items []summaryItem) {
 		}
 		heading := verbatim(u.reason)
 		if u.remedy != "" {
-			heading = words.Say("needs", verbatim(remedyText(u.remedy)))
+			heading = words.Say("needs", verbatim(visible(u.remedy)))
 		}
 		var parts []words.Phrase
 		if len(u.untested) > maxUntestedListedByID {

@@ -18,10 +18,10 @@ const (
 	BySlow           = "--slow"
 	ByLab            = "--tier lab"
 	ByDisruptive     = "--allow-disruptive"
-	ByImplementation = "a declaration in the file of --implementation"
+	ByImplementation = "a declaration in the --implementation file"
 	ByOutside        = "--outside"
 	ByAnotherRange   = "another --service-cidr"
-	ByFreeRange      = "a range with more that is free"
+	ByFreeRange      = "more free cluster IPs or node ports"
 	ByZones          = "three nodes in two zones"
 )
 

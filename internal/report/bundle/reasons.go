@@ -14,59 +14,30 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// skippedCheck is a "not applicable" result that is being verified. reasonArgs holds the arguments parsed from its reason text.
+// skippedCheck is a "not applicable" result that is being verified against the definition of its check.
 type skippedCheck struct {
 	*resultVerifier
-	result     *report.CheckVerdict
-	check      *catalogues.Check
-	reasonArgs []string
+	result *report.CheckVerdict
+	check  *catalogues.Check
 }
 
 // isSkipJustified reports whether c's reason for being "not applicable" is true, given the check's definition d and the claimed features.
 func (a *resultVerifier) isSkipJustified(c *report.CheckVerdict, d *catalogues.Check) bool {
-	return skippedCheck{a, c, d, nil}.isReasonCodeTrue(c.Recorded()[0].Reason)
-}
-
-// isReasonCodeTrue reports whether the "not applicable" reason code is true for some version, feature or CIDR that it could refer to.
-func (s skippedCheck) isReasonCodeTrue(code verdict.Reason) bool {
-	try := func(condition func(skippedCheck) bool, reasonArgs ...string) bool {
-		s.reasonArgs = reasonArgs
-		return condition(s)
-	}
-	switch code {
+	s := skippedCheck{a, c, d}
+	switch c.Recorded()[0].Reason {
 	case verdict.OtherVersion:
-		return slices.ContainsFunc(s.check.Versions, func(v string) bool { return try(skippedCheck.isForOtherVersion, v, s.Candidate.Version) })
+		return slices.ContainsFunc(d.Versions, func(constraint string) bool {
+			admits, err := spec.ParseVersions(constraint)
+			return err == nil && !admits(a.Candidate.Version)
+		})
 	case verdict.Unclaimed:
-		return slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool {
-			q := s.index.Requirements.Get(id)
-			return try(skippedCheck.isFeatureUnclaimed, q.Feature) || try(skippedCheck.isProfileUnclaimed, string(q.Profile)) || try(skippedCheck.isFeatureRejected, q.Feature)
-		})
+		return s.isUnclaimed()
 	case verdict.UsesUnclaimed:
-		return try(skippedCheck.usesUnclaimedFeature, string(spec.HostAccess)) || try(skippedCheck.usesUnclaimedFeature, string(spec.Hairpin)) ||
-			slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool {
-				return try(skippedCheck.usesRejectedFeature, q.Feature) || try(skippedCheck.usesUnclaimedFeature, q.Feature)
-			})
+		return a.acceptUnverified(s.mayUseUnclaimedFeature())
 	case verdict.NoCapability:
-		return slices.ContainsFunc(s.check.Needs, func(n spec.Capability) bool {
-			return try(skippedCheck.lacksCapability, s.Candidate.Implementation, string(n))
-		})
+		return slices.ContainsFunc(d.Needs, s.lacksCapability)
 	case verdict.Unsupported:
-		for d := range requirementPrefixByDeclaration {
-			if slices.ContainsFunc(spec.Declarables[d], func(needed string) bool {
-				return try(skippedCheck.isExemptByDeclaration, string(d), needed, s.Candidate.Declarations[d])
-			}) {
-				return true
-			}
-		}
-		cidrs := strings.Split(s.result.ServiceCIDR, ",")
-		if shared := s.Candidate.Shared; shared != nil && s.result.ServiceCIDR == "" {
-			cidrs = strings.Split(shared.ServiceCIDRs, ",")
-		}
-		return slices.ContainsFunc(cidrs, func(cidr string) bool {
-			return try(skippedCheck.hasUnusableCIDR, cidr) || try(skippedCheck.cidrHasNoBands, cidr)
-		}) ||
-			s.hasInvalidCIDRs() || s.declaresNoLoadBalancers() || try(skippedCheck.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.lacksSingleAddressPool() || s.mayNeedUnsupportedFeatureGates() ||
-			try(acceptForCheckPrefix("alloc-node-port-")) || try(acceptForCheckPrefix("alloc-upper-band-first")) || try(acceptForCheckPrefix("proxy-loadbalancer-node-"))
+		return s.isUnsupported()
 	default:
 		return false
 	}
@@ -96,71 +67,32 @@ func (a *resultVerifier) claimsRequirement(id spec.ID) bool {
 	return a.claim.Includes(a.index.Requirements.Get(id))
 }
 
-// firstUnclaimedRequirement returns the first requirement of a check that the implementation does not claim to meet, or nil.
-func (a *resultVerifier) firstUnclaimedRequirement(c *report.CheckVerdict) *spec.Requirement {
-	for _, id := range c.Requirements {
-		if !a.claimsRequirement(id) {
-			return a.index.Requirements.Get(id)
-		}
+// isUnclaimed reports whether the claim excludes the check's main feature or all its requirements, or admission control rejects one of its features.
+func (s skippedCheck) isUnclaimed() bool {
+	ids := s.check.Requirements
+	if slices.ContainsFunc(ids, func(id spec.ID) bool { return s.rejectionMessage(s.index.Requirements.Get(id).Feature) != "" }) {
+		return true
 	}
-	return nil
+	return !s.claimsRequirement(ids[0]) && (!s.claimsFeature(s.index.Requirements.Get(ids[0]).Feature) || !slices.ContainsFunc(ids, s.claimsRequirement))
 }
 
-func (s skippedCheck) isForOtherVersion() bool {
-	admits, err := spec.ParseVersions(s.reasonArgs[0])
-	return err == nil && slices.Contains(s.check.Versions, s.reasonArgs[0]) && s.reasonArgs[1] == s.Candidate.Version && !admits(s.reasonArgs[1])
-}
-
-func (s skippedCheck) reasonNamesUnclaimedFeature() bool {
-	q := s.firstUnclaimedRequirement(s.result)
-	return q != nil && q.Feature == s.reasonArgs[0] && !s.claimsFeature(q.Feature)
-}
-
-func (s skippedCheck) reasonNamesUnclaimedProfile() bool {
-	q := s.firstUnclaimedRequirement(s.result)
-	return q != nil && string(q.Profile) == s.reasonArgs[0] && s.claimsFeature(q.Feature)
-}
-
-func (s skippedCheck) isFeatureUnclaimed() bool {
-	return s.reasonNamesUnclaimedFeature() && !s.claimsRequirement(s.result.Requirements[0])
-}
-
-func (s skippedCheck) isProfileUnclaimed() bool {
-	return s.reasonNamesUnclaimedProfile() && !slices.ContainsFunc(s.result.Requirements, s.claimsRequirement)
-}
-
-func (s skippedCheck) isFeatureRejected() bool {
-	return s.rejectionMessage(s.reasonArgs[0]) != "" &&
-		slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool { return s.index.Requirements.Get(id).Feature == s.reasonArgs[0] })
-}
-
-func (s skippedCheck) usesRejectedFeature() bool {
-	return s.acceptUnverified(s.rejectionMessage(s.reasonArgs[0]) != "")
-}
-
-// usesUnclaimedFeature reports whether the features named in the skip reason are unclaimed. Only a run could show that the check really uses them.
-func (s skippedCheck) usesUnclaimedFeature() bool {
+// mayUseUnclaimedFeature reports whether some feature is rejected or unclaimed. Only a run could show that the check really uses it.
+func (s skippedCheck) mayUseUnclaimedFeature() bool {
+	all := s.index.Requirements.Requirements
+	if slices.ContainsFunc(all, func(q spec.Requirement) bool { return s.rejectionMessage(q.Feature) != "" }) {
+		return true
+	}
 	if q := s.index.Requirements.Get(s.check.Requirements[0]); q.ID == spec.ProxyHairpin && slices.Contains(s.claim.Profiles, q.AlsoIn) {
 		return false // a claimed profile requires hairpin traffic, whatever the implementation declares
 	}
-	everywhere := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
-	for name := range strings.SplitSeq(s.reasonArgs[0], ", ") {
-		if value, ok := everywhere[spec.Declarable(name)]; ok {
-			if s.Candidate.Declarations[spec.Declarable(name)] == value || !slices.Contains(s.check.Needs, spec.DataPlane) {
-				return false
-			}
-		} else if s.claimsFeature(name) || !slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool { return q.Feature == name }) {
-			return false
-		}
-	}
-	return s.acceptUnverified(slices.ContainsFunc(s.result.Requirements, s.claimsRequirement))
+	declared := s.Candidate.Declarations
+	lacksPath := slices.Contains(s.check.Needs, spec.DataPlane) && (declared[spec.HostAccess] != "served" || declared[spec.Hairpin] != "every-address")
+	lacksFeature := slices.ContainsFunc(all, func(q spec.Requirement) bool { return !s.claimsFeature(q.Feature) })
+	return (lacksPath || lacksFeature) && slices.ContainsFunc(s.result.Requirements, s.claimsRequirement)
 }
 
-func (s skippedCheck) lacksCapability() bool {
-	c, missing := &s.Candidate, spec.Capability(s.reasonArgs[1])
-	if s.reasonArgs[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
-		return false
-	}
+func (s skippedCheck) lacksCapability(missing spec.Capability) bool {
+	c := &s.Candidate
 	if q := spec.Default().Get(s.check.Requirements[0]); missing == spec.KubeProxy && q != nil && q.AlsoIfClaimed != "" && (s.claim.Names(q.AlsoIfClaimed) || s.claim.Names(spec.ProfileProxy)) {
 		return false
 	}
@@ -171,64 +103,45 @@ func (s skippedCheck) lacksCapability() bool {
 	return !c.Has(missing) && result.NotApplicableWithout(c, missing)
 }
 
+// isUnsupported reports whether a declaration, a Service CIDR or a load balancer setting can rule the check out.
+func (s skippedCheck) isUnsupported() bool {
+	for d, prefix := range requirementPrefixByDeclaration {
+		if s.isAbout(prefix) && s.Candidate.Declarations[d] != "" && spec.RequiredBy(s.claim.Profiles, d) == "" {
+			return s.acceptUnverified(true)
+		}
+	}
+	cidrs := s.result.ServiceCIDR
+	if shared := s.Candidate.Shared; shared != nil && cidrs == "" {
+		cidrs = shared.ServiceCIDRs
+	}
+	if _, err := spec.ParseServiceCIDRs(s.result.ServiceCIDR); slices.ContainsFunc(strings.Split(cidrs, ","), s.isUnsuitableCIDR) ||
+		err != nil && slices.Contains(s.check.ServiceCIDRs, s.result.ServiceCIDR) {
+		return true
+	}
+	balancer := &s.Candidate.LoadBalancer
+	if balancer.Class != "" && s.isAbout("proxy-loadbalancer-class-") || len(balancer.SingleAddressPool) == 0 && s.check.Stable == "proxy-loadbalancer-created-8" {
+		return true
+	}
+	mayNeedFeatureGates := slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane)
+	return s.acceptUnverified(mayNeedFeatureGates || s.Candidate.Declarations[spec.LoadBalancers] == "none" && s.isAbout("proxy-loadbalancer-") ||
+		slices.ContainsFunc([]string{"alloc-node-port-", "alloc-upper-band-first", "proxy-loadbalancer-node-"}, s.isAbout))
+}
+
 // requirementPrefixByDeclaration maps each behavior that an implementation can declare to the ID prefix of the requirements it can exempt.
 var requirementPrefixByDeclaration = map[spec.Declarable]string{
 	spec.AffinityTimeout: "proxy-affinity-", spec.LoadBalancers: "proxy-loadbalancer-", spec.ProxyHealth: "proxy-node-drain-", spec.UDPFlows: "proxy-udp-",
 }
 
-func (s skippedCheck) declaresValue(d spec.Declarable, value string) bool {
-	prefix, ok := requirementPrefixByDeclaration[d]
-	return ok && strings.HasPrefix(s.check.Name, prefix) && s.Candidate.Declarations[d] == value
-}
+// isAbout reports whether the ID of the check's main requirement has the prefix.
+func (s skippedCheck) isAbout(prefix string) bool { return strings.HasPrefix(s.check.Name, prefix) }
 
-func (s skippedCheck) declaresAnotherValue() bool {
-	d, needed, value := spec.Declarable(s.reasonArgs[0]), s.reasonArgs[1], s.reasonArgs[2]
-	return s.declaresValue(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed)
-}
-
-func (s skippedCheck) isExemptByDeclaration() bool {
-	return s.acceptUnverified(spec.RequiredBy(s.claim.Profiles, spec.Declarable(s.reasonArgs[0])) == "" && s.reasonArgs[2] != "" && s.declaresAnotherValue())
-}
-
-func (s skippedCheck) declaresNoLoadBalancers() bool {
-	return s.acceptUnverified(s.declaresValue(spec.LoadBalancers, "none"))
-}
-
-func (s skippedCheck) lacksSingleAddressPool() bool {
-	return len(s.Candidate.LoadBalancer.SingleAddressPool) == 0 && s.check.Stable == "proxy-loadbalancer-created-8"
-}
-
-func (s skippedCheck) hasLoadBalancerClass() bool {
-	return s.reasonArgs[0] != "" && s.reasonArgs[0] == s.Candidate.LoadBalancer.Class && strings.HasPrefix(s.check.Name, "proxy-loadbalancer-class-")
-}
-
-// cidrInReason returns the Service CIDR at the end of the skip reason, and whether the check could have run on that CIDR.
-func (s skippedCheck) cidrInReason() (netip.Prefix, bool) {
-	p, err := netip.ParsePrefix(s.reasonArgs[len(s.reasonArgs)-1])
-	return p, err == nil && (s.result.ServiceCIDR == "" || slices.Contains(strings.Split(s.result.ServiceCIDR, ","), p.String()))
-}
-
-// hasUnusableCIDR reports whether the CIDR in the skip reason is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
-func (s skippedCheck) hasUnusableCIDR() bool {
-	p, ok := s.cidrInReason()
+// isUnsuitableCIDR reports whether a Service CIDR of the check is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses,
+// or is too small to have bands.
+func (s skippedCheck) isUnsuitableCIDR(cidr string) bool {
+	p, err := netip.ParsePrefix(cidr)
+	if err != nil {
+		return false
+	}
 	hostBits := p.Addr().BitLen() - p.Bits()
-	return ok && s.result.ServiceCIDR != "" && (hostBits < 3 || hostBits > 20)
-}
-
-func (s skippedCheck) hasInvalidCIDRs() bool {
-	_, err := spec.ParseServiceCIDRs(s.result.ServiceCIDR)
-	return err != nil && slices.Contains(s.check.ServiceCIDRs, s.result.ServiceCIDR)
-}
-
-func (s skippedCheck) cidrHasNoBands() bool {
-	p, ok := s.cidrInReason()
-	return s.acceptUnverified(ok && s.check.Suite == string(spec.Allocation) && bands.Of(p).Offset == 0)
-}
-
-func (s skippedCheck) mayNeedUnsupportedFeatureGates() bool {
-	return s.acceptUnverified(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
-}
-
-func acceptForCheckPrefix(prefix string) func(skippedCheck) bool {
-	return func(s skippedCheck) bool { return s.acceptUnverified(strings.HasPrefix(s.check.Name, prefix)) }
+	return s.result.ServiceCIDR != "" && (hostBits < 3 || hostBits > 20) || s.acceptUnverified(s.check.Suite == string(spec.Allocation) && bands.Of(p).Offset == 0)
 }
