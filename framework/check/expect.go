@@ -100,7 +100,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if outcomes == nil && len(s.cases) > 0 { // the destination was replaced during the wait (Case.superseded)
 		return all
 	}
-	n.noteProbes(what, within, s.cases, failed, outcomes)
+	n.noteAssertion(what, s.cases, outcomes, failed != nil)
 	var reassigned []int
 	if failed != nil {
 		reassigned = n.handleFailedCases(ctx, what, within, relapses, failed, outcomes)

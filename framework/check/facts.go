@@ -45,6 +45,7 @@ func (j *journal) withClusterModel(f func(*recap.Cluster)) {
 func (j *journal) follow(e *entry) {
 	if j.traffic && (e.pod != nil || e.code/100 == 2 && (e.writes() || e.method == http.MethodGet && strings.Contains(e.target, "/services/"))) {
 		j.changes = append(j.changes, e)
+		j.record(e)
 	}
 }
 

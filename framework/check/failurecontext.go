@@ -38,6 +38,7 @@ func (r *running) addFailureContext(failures []result.Outcome) {
 		default:
 			o.Context = r.cp.contextOfAPIFailure(r.cp.journal, o)
 		}
+		r.addTranscript(o)
 	}
 }
 
@@ -71,7 +72,7 @@ func (cp *ControlPlane) trafficContext(cases []verdict.Case) *verdict.Context {
 			e.pod.addToLog(&log)
 		case e.pause >= minShownPause && e.within == 0:
 			log.Did(fmt.Sprint("waited ", e.pause))
-		case e.probes != nil && !e.probes.failed:
+		case e.passed:
 			log.Did(recap.TrafficPassed)
 		case e.action != "":
 			log.Did(e.action)

@@ -101,9 +101,9 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	}
 	if failed != nil {
 		n.PodsLive(ctx)
-		n.noteUnrecordedFailure()
 		s.cases = failed
 	}
+	defer n.recordProbes(what, s.cases, outcomes)
 	return n.observations(what, waited, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
@@ -120,6 +120,7 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	}
 	silent, _ := p.sendPrechecks(ctx, indexesUpTo(len(s.cases)))
 	outcomes := n.sendProbesWithoutOutcomes(ctx, silent, p.probes)
+	defer n.recordProbes(what, s.cases, outcomes)
 	return n.observations(what, wait.Result{}, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
@@ -145,6 +146,8 @@ type Finding struct {
 	Uses []string
 	// Commands are shell commands that reproduce the failure.
 	Commands []string
+	// Services names the Services that the failure is about, if the check has others. A reproducer script creates only these.
+	Services []string
 	// Observations are the cases that show the failure. Their Go type is not a stable API.
 	Observations []verdict.Case
 	// Context, if set, replaces the objects and steps that would be derived from the check's requests. Its Go type is not a stable API.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/recording"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -32,8 +33,8 @@ type journal struct {
 	nodes    []candidate.Node
 	ended    bool
 	trimmed  bool // entries in the middle are gone
-	// probedUnrecorded says that probes failed which are not among the entries.
-	probedUnrecorded bool
+	// recording has what a script needs to repeat a failure of traffic.
+	recording recording.Log
 	// cluster has the objects of a traffic check, but for the changes that nobody has asked about yet.
 	traffic bool
 	cluster *recap.Cluster
@@ -55,7 +56,7 @@ type entry struct {
 
 	question candidate.Question // to the cluster DNS
 	pod      *podAction
-	probes   *probesSent
+	passed   bool // an assertion on traffic held
 	pause    time.Duration
 	action   string // something else that the check did, in words
 }
@@ -99,6 +100,9 @@ func (j *journal) obstruct(reason string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.obstacle = reason
+	if reason != tooManyRequests {
+		j.recording.Obstruct(reason)
+	}
 }
 
 // end stops recording, so that cleanup is left out.
@@ -122,8 +126,9 @@ func (j *journal) rewind(earlier *journal) {
 func (j *journal) aside() (end func()) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	start := j.serial
+	start, resume := j.serial, j.recording.Aside()
 	return func() {
+		resume()
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		j.entries = slices.DeleteFunc(j.entries, func(e *entry) bool { return e.serial > start && e.pod == nil })

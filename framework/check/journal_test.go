@@ -3,14 +3,10 @@ package check
 import (
 	"fmt"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 func TestRequestsAreRepeatedWithTheSameMethod(t *testing.T) {
@@ -71,7 +67,7 @@ func TestTheJournalIsBounded(t *testing.T) {
 	for range 3 * maxEntries {
 		j.add(entry{method: http.MethodGet, target: "/"})
 	}
-	if len(j.entries) > maxEntries || j.entries[0].serial != 1 || j.transcript(false).Obstacle != tooManyRequests {
+	if len(j.entries) > maxEntries || j.entries[0].serial != 1 || j.transcript().Obstacle != tooManyRequests {
 		t.Errorf("%d entries from serial %d, obstacle %q", len(j.entries), j.entries[0].serial, j.obstacle)
 	}
 }
@@ -86,7 +82,7 @@ func TestTheJournalForgetsRetriesThatChangedNothing(t *testing.T) {
 		j.endAttempt()
 	}
 	var got []string
-	for _, step := range j.transcript(false).Steps {
+	for _, step := range j.transcript().Steps {
 		got = append(got, fmt.Sprint(step.Request.Target, " ", step.Seconds))
 	}
 	if want := []string{"/cause 0", "/attempt1 1", "/attempt3 1"}; !slices.Equal(got, want) {
@@ -106,34 +102,5 @@ func TestTheJournalForgetsControlsAndCleanup(t *testing.T) {
 	add("cleanup")
 	if got := strings.Join(j.commands(maxCommands), "; "); got != "kubectl get --raw '/step'; kubectl get --raw '/next'" {
 		t.Errorf("got %s", got)
-	}
-}
-
-func TestAProbeSaysWhichOutcomesAreCorrect(t *testing.T) {
-	pod := func(name, address string) candidate.Pod {
-		return candidate.Pod{PodName: candidate.PodName{Name: name}, Ports: defaultPorts, Addresses: []netip.Addr{netip.MustParseAddr(address)}}
-	}
-	a, b, client := pod("a", "10.0.0.1"), pod("b", "10.0.0.2"), pod("client", "10.0.0.3")
-	topo := &nodesAndPods{pods: []candidate.Pod{a, b, client}}
-	by := func(p candidate.Pod) candidate.Outcome {
-		return candidate.Outcome{Result: candidate.Answered, Pod: p.PodName, PodPort: BackendPort, Source: netip.MustParseAddrPort("10.9.9.9:1")}
-	}
-	for _, c := range []struct {
-		want     Want
-		observed []candidate.Outcome
-		allowed  string
-		spread   transcript.Spread
-	}{
-		{AnsweredBy(a), roundRobin(3, by(b)), "a:8080", ""},
-		{ConnectionRefused(), roundRobin(2, candidate.Outcome{Result: candidate.Dropped}), "refused unreachable", ""},
-		{AllOf(AnsweredBy(a), SeenFrom(client.Addresses[0])), roundRobin(3, by(a)), "a:8080:preserved", ""},
-		{AnsweredByEach(a, b), roundRobin(40, by(a)), "a:8080 b:8080", transcript.EachPod},
-		{AlwaysBySame(a, b), roundRobin(40, by(a), by(b)), "a:8080 b:8080", transcript.OnePod},
-		{Evenly(a, b), roundRobin(400, by(a), by(a), by(a), by(a), by(b)), "", ""}, // only statistics can show an uneven spread, so no probe is scripted
-	} {
-		p, ok := topo.probe(&Case{From: FromPod(client), To: netip.MustParseAddrPort("10.96.0.9:80"), Want: c.want}, c.observed, true)
-		if ok != (c.allowed != "") || ok && (strings.Join(p.Allowed, " ") != c.allowed || p.Spread != c.spread) {
-			t.Errorf("%s: got %+v, %t", c.want.Text, p, ok)
-		}
 	}
 }

@@ -329,6 +329,7 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	n.virtualElapsed.Add(int64(d))
 	n.recorder.Passed(d, true)
 	n.journal.add(entry{pause: d})
+	n.journal.recording.Paused(d)
 }
 
 // endCheckOnError ends the check if err is not nil. The check is skipped for a candidate.UnavailableError, and is otherwise inconclusive.

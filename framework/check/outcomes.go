@@ -79,6 +79,7 @@ func (r *running) record(report *ginkgo.SpecReport) {
 	if len(outcomes) > 0 {
 		r.noteFailureSettings(outcomes)
 		r.result.Failure = r.buildFailure(outcomes, end, location(report.Failure.Location))
+		r.failedAt = report.Failure.TimelineLocation.Time
 		r.addFailureContext(outcomes)
 	}
 	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusiveReasons)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })

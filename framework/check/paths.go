@@ -272,8 +272,9 @@ func (n *Network) withAvailableClients(probes []candidate.Probe) []candidate.Pro
 
 // SourceIP returns the client's source IP before any NAT. It connects to the given pod on BackendPort and reads the client's
 // local socket address, because the pod network may masquerade even traffic to a pod IP. The pod may be on any node.
-func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) netip.Addr {
+func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) (source netip.Addr) {
 	ginkgo.GinkgoHelper()
+	defer func() { n.journal.recording.SendsFrom(client, source) }()
 	n.withAvailableClients([]candidate.Probe{{From: client, To: netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, family), 0)}})
 	if known := AddressOf(n.description.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
 		return known

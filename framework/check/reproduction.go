@@ -43,11 +43,16 @@ func (cp *ControlPlane) describeFailure(f *result.Failure, d *Declaration, servi
 		j.mismatch = mismatch{} // the last response that failed a matcher did not cause this failure: a retry passed
 	}
 	f.Offending = j.offendingCommands(f.Message, d.Traffic)
-	f.Transcript = j.transcript(d.Traffic)
-	if f.Transcript.Obstacle != "" {
-		return
+	if !d.Traffic {
+		f.Transcript = cp.withCluster(j.transcript(), d, serviceCIDR)
 	}
-	t := f.Transcript
+}
+
+// withCluster adds to t what a script needs to know about the cluster.
+func (cp *ControlPlane) withCluster(t *transcript.Transcript, d *Declaration, serviceCIDR string) *transcript.Transcript {
+	if t.Obstacle != "" {
+		return t
+	}
 	t.Namespaces, t.Disruptive = cp.spaces, d.disruptive != ""
 	t.Versions = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(d.versions))), func(v string) bool { return v == "" })
 	for _, cidr := range cp.lease.ServiceCIDRs() {
@@ -57,6 +62,7 @@ func (cp *ControlPlane) describeFailure(f *result.Failure, d *Declaration, servi
 		t.NodePorts = spec.PortRange{First: first, Last: last}.String()
 	}
 	switch {
+	case d.Traffic: // the steps show which IP families it needs
 	case d.exclusive:
 		t.Needs = transcript.EmptyRanges
 	case serviceCIDR != "":
@@ -64,6 +70,7 @@ func (cp *ControlPlane) describeFailure(f *result.Failure, d *Declaration, servi
 	case slices.Contains(d.needs, spec.DualStack) || slices.Contains(d.needs, spec.SingleStack):
 		t.Needs = transcript.SameFamilies
 	}
+	return t
 }
 
 // decode fetches the request's body, and converts what a typed client sent and received to JSON.
@@ -186,17 +193,10 @@ func indexOfBlamedRequest(requests []*entry, message string) int {
 	return -1
 }
 
-func unscriptableTranscript(reason string) *transcript.Transcript {
-	return &transcript.Transcript{Obstacle: reason}
-}
-
 // transcript converts the journal to the steps of a reproduction script. entry.decode must have been called on every entry.
-func (j *journal) transcript(traffic bool) *transcript.Transcript {
+func (j *journal) transcript() *transcript.Transcript {
 	if j.obstacle != "" {
-		return unscriptableTranscript(j.obstacle)
-	}
-	if traffic {
-		return j.trafficTranscript()
+		return transcript.Impossible(j.obstacle)
 	}
 	t, size := &transcript.Transcript{}, 0
 	for i, e := range j.entries {
@@ -205,10 +205,10 @@ func (j *journal) transcript(traffic bool) *transcript.Transcript {
 		}
 		size += len(e.body)
 		if size > maxRequestSize {
-			return unscriptableTranscript("the requests are too large")
+			return transcript.Impossible("the requests are too large")
 		}
 		if reason := e.whyUnscriptable(); reason != "" {
-			return unscriptableTranscript(reason)
+			return transcript.Impossible(reason)
 		}
 		step := e.toTranscriptStep(i >= len(j.entries)-maxFullResponses || e == j.mismatch.entry)
 		if e == j.mismatch.entry {

@@ -108,6 +108,8 @@ type running struct {
 	declared      *Declaration
 	// unmetUses are the features that the unmet cases of a demand use, one list for each kind of case.
 	unmetUses [][]string
+	// failedAt is when an assertion ended the check.
+	failedAt time.Time
 	// recorder is set for a check with a timeline.
 	recorder *timeline.Recorder
 	// shortage says how short of memory or CPU the machine was during a traffic check or a wait that timed out; empty if it was not.

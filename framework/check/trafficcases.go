@@ -21,6 +21,7 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 		all = append(all, verdict.Case{
 			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > maxStableRelapses, Client: n.clientOf(c), Destination: n.destinationOf(c),
 			Expected: verdict.Observation{Text: c.Want.Text}, Observed: verdict.Observation{Results: n.tallyOutcomes(&c.Want, outcomes[i])},
+			Recording: n.recordingOf(step, within, c, outcomes[i]),
 		})
 	}
 	if !slices.ContainsFunc(all, func(c verdict.Case) bool { return !c.Met }) {

@@ -275,9 +275,12 @@ func joinPodNames(pods []candidate.Pod) string {
 }
 
 func joinAddresses(addresses []netip.Addr) string {
-	var ns []string
+	return strings.Join(addressTexts(addresses), " or ")
+}
+
+func addressTexts(addresses []netip.Addr) (texts []string) {
 	for _, a := range addresses {
-		ns = append(ns, a.String())
+		texts = append(texts, a.String())
 	}
-	return strings.Join(ns, " or ")
+	return texts
 }

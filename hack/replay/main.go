@@ -1,6 +1,9 @@
 // Command replay validates the scripts of `conformance report defect --script`. For each API and allocation fault
 // (injectable bug), it does what a user would: it runs the checks with the fault, asks for the script, and runs that against
 // `conformance serve`. The script must exit 1 with the fault and 0 without. `make replay` runs it.
+//
+// With -report, it runs the script of every MUST that failed in that report or bundle against the cluster of -kubeconfig, and prints each
+// exit code. Arguments then name other requirements. The scripts inherit the environment, such as IMAGE.
 package main
 
 import (
@@ -30,9 +33,11 @@ func main() {
 	flag.StringVar(&v.binaryPath, "conformance", "bin/conformance", "the binary to test")
 	flag.StringVar(&v.dir, "dir", "", "keep reports and scripts in this directory, and reuse the reports that it has (default: a temporary one)")
 	flag.BoolVar(&v.dryRun, "dry", false, "write the scripts, but do not run them")
+	flag.StringVar(&v.report, "report", "", "run the scripts of this report or bundle instead")
+	flag.StringVar(&v.kubeconfig, "kubeconfig", os.Getenv("KUBECONFIG"), "the disposable cluster for -report")
 	sample := flag.Int("sample", 0, "number of faults to draw (default: all)")
 	seed := flag.Uint64("seed", 1, "seed of the sample and of the runs")
-	parallel := flag.Int("parallel", 6, "number of faults at a time")
+	parallel := flag.Int("parallel", 6, "number of scripts at a time")
 	flag.Parse()
 	v.seed = *seed
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -48,15 +53,20 @@ func (v *scriptVerifier) run(ctx context.Context, names []string, sample, parall
 	if _, err := exec.LookPath("kubectl"); err != nil && !v.dryRun {
 		return err
 	}
+	if v.dir == "" {
+		dir, err := os.MkdirTemp("", "replay-")
+		if err != nil {
+			return err
+		}
+		v.dir = dir
+		defer os.RemoveAll(dir)
+	}
+	if v.report != "" {
+		return v.replayReport(ctx, names, parallel)
+	}
 	faults, err := selectFaults(names, sample, v.seed)
 	if err != nil {
 		return err
-	}
-	if v.dir == "" {
-		if v.dir, err = os.MkdirTemp("", "replay-"); err != nil {
-			return err
-		}
-		defer os.RemoveAll(v.dir)
 	}
 	var mu sync.Mutex
 	var working sync.WaitGroup

@@ -15,14 +15,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 type scriptVerifier struct {
-	binaryPath, dir string
-	seed            uint64
-	dryRun          bool
+	binaryPath, dir    string
+	report, kubeconfig string
+	seed               uint64
+	dryRun             bool
 }
 
 // outcome is the result of testing the reproducer script of one fault. "proven" means that the script fails with the fault and passes without it.
@@ -92,15 +94,23 @@ func (v *scriptVerifier) generateScript(ctx context.Context, f *fault.Fault, dir
 		if _, err := r.FailedChecks(id); err != nil {
 			continue
 		}
-		script, err := exec.CommandContext(ctx, v.binaryPath, "report", "defect", dir, string(id), "--script").Output()
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == report.ExitUnknown {
-			output, _, _ := strings.Cut(string(exit.Stderr), "\n")
-			reason = cmp.Or(reason, strings.TrimPrefix(output, "conformance: "))
-			continue
+		script, why, err := v.scriptOf(ctx, dir, id)
+		if why == "" {
+			return script, "", err
 		}
-		return script, "", err
+		reason = cmp.Or(reason, why)
 	}
 	return nil, cmp.Or(reason, "no check failed"), nil
+}
+
+// scriptOf returns the script of a failed requirement, or the reason why it has none.
+func (v *scriptVerifier) scriptOf(ctx context.Context, path string, id spec.ID) (script []byte, reason string, err error) {
+	script, err = exec.CommandContext(ctx, v.binaryPath, "report", "defect", path, string(id), "--script").Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == report.ExitUnknown {
+		output, _, _ := strings.Cut(string(exit.Stderr), "\n")
+		return nil, strings.TrimPrefix(output, "conformance: "), nil
+	}
+	return script, "", err
 }
 
 var (

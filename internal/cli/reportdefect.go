@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -19,9 +20,9 @@ func newReportDefect() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "defect REPORT REQUIREMENT",
 		Short: "draft a bug report or write a reproducer for a failed requirement",
-		Long: `Draft a bug report in Markdown: what the documentation says, what happened, and the requests of the check. Review it before you send it.
+		Long: `Draft a bug report in Markdown: what the documentation says, what happened, and a reproducer. Review it before you send it.
 
-With --script, print a reproducer instead. It needs only bash and kubectl. It exits 1 if the bug shows, 0 if not, and 2 if the cluster does not fit.
+With --script, print only the reproducer. It needs bash and kubectl. It exits 1 if the bug shows, 0 if not, and 2 if the cluster does not fit.
 If no script can show the failure reliably, the command says why, prints the command that repeats the check, and exits 2.
 ` + reportArgumentHelp,
 		Example: `  conformance report defect conformance-report proxy-hairpin
@@ -45,10 +46,20 @@ If no script can show the failure reliably, the command says why, prints the com
 			if failed, _ := r.SimplestChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 {
 				r.Seed = failed[0].Seed
 			}
-			if script {
-				return printReproducer(cmd, r, spec.ID(args[1]))
+			id := spec.ID(args[1])
+			if _, err := r.FailedChecks(id); err != nil {
+				return usage("%w", err)
 			}
-			text, err := r.Defect(spec.ID(args[1]))
+			f := flagsFromReport(r)
+			text, err := f.reproducer(cmd.Context(), r, id)
+			switch _, none := errors.AsType[*reproducer.NoScriptError](err); {
+			case err != nil && !none:
+				return harnessError("%w", err)
+			case script && none:
+				return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerunCommand([]string{r.Focus(id)}))}
+			case !script:
+				text, err = r.Defect(id, text)
+			}
 			if err != nil {
 				return usage("%w", err)
 			}
@@ -63,24 +74,12 @@ If no script can show the failure reliably, the command says why, prints the com
 	return cmd
 }
 
-func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
-	if _, err := r.FailedChecks(id); err != nil {
-		return usage("%w", err)
-	}
-	f := flagsFromReport(r)
+func (f *runFlags) reproducer(ctx context.Context, r *report.Report, id spec.ID) ([]byte, error) {
 	policy, err := f.reproducerPolicy()
-	var script []byte
-	if err == nil {
-		script, err = reproducer.Script(cmd.Context(), r, id, policy)
-	}
-	if _, none := errors.AsType[*reproducer.NoScriptError](err); none {
-		return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerunCommand([]string{r.Focus(id)}))}
-	}
 	if err != nil {
-		return harnessError("%w", err)
+		return nil, err
 	}
-	_, err = cmd.OutOrStdout().Write(script)
-	return err
+	return reproducer.Script(ctx, r, id, policy)
 }
 
 // flagsFromReport parses the command line that is recorded in r. It ignores flags that this release does not know.
@@ -100,7 +99,7 @@ func flagsFromReport(r *report.Report) *runFlags {
 	return f
 }
 
-// reproducerPolicy returns the labels, tolerations, image and other settings that a reproducer script needs on the cluster that the run tested.
+// reproducerPolicy returns the labels, tolerations and other settings that a reproducer script needs on the cluster that the run tested.
 func (f *runFlags) reproducerPolicy() (reproducer.Policy, error) {
 	flags := &f.cluster.policy
 	if err := flags.parse(); err != nil {
@@ -109,9 +108,6 @@ func (f *runFlags) reproducerPolicy() (reproducer.Policy, error) {
 	p := reproducer.Policy{Metadata: flags.metadata, Resources: *flags.podOptions.Resources, NodeSelector: flags.nodeSelector, Tolerations: flags.tolerations}
 	if f.Tier != tierCluster { // on kind, the control plane node serves as the third node, so tolerate its taint
 		p.Tolerations = []string{"node-role.kubernetes.io/control-plane:NoSchedule"}
-	}
-	if f.flagSet.Changed("base-image") && flags.baseImage != noBaseImage {
-		p.Image = flags.baseImage
 	}
 	if len(flags.pullSecrets) > 0 {
 		p.PullSecret = flags.pullSecrets[0]

@@ -130,7 +130,7 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 		c.reportedCase.Shrunk = !slices.Contains(c.failedProbes, c.reportedCase.Facts)
 		c.reportedCase.Similar = slices.DeleteFunc(c.failedProbes, func(f bug.Facts) bool { return f == c.reportedCase.Facts })
 		r := check.Finding{
-			Requirement: c.requirement, Message: c.message, Uses: featuresOf(c.scenario), Observations: []verdict.Case{c.reportedCase},
+			Requirement: c.requirement, Message: c.message, Uses: featuresOf(c.scenario), Observations: []verdict.Case{c.reportedCase}, Services: c.serviceNames,
 			Commands: append(st.env.Commands(0, c.scenario), fmt.Sprintf("# then connect %s", lastProbe(c.scenario))),
 		}
 		if !slices.ContainsFunc(reported, func(r check.Finding) bool { return r.Requirement == c.requirement }) { // the report shows only one context per requirement

@@ -1,7 +1,7 @@
 package report
 
 import (
-	"encoding/json"
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +12,8 @@ import (
 	"al.essio.dev/pkg/shellescape"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // ErrNoDefect means that no check failed the requirement, so there is no bug report to write.
@@ -20,14 +22,12 @@ var ErrNoDefect = errors.New("none of its checks failed in this report")
 // maxDefectChecks is the maximum number of failed checks that a generated bug report describes.
 const maxDefectChecks = 2
 
-// runNamespacePattern matches the names of the namespaces that checks create. A bug report replaces them with defectNamespace.
+// runNamespacePattern matches the names of the namespaces that checks create.
 var runNamespacePattern = regexp.MustCompile(`conformance-[a-z0-9]{6}-(lent|api|[0-9]+)-[0-9]+(-again)?(-[0-9]+)?`)
 
-const defectNamespace = "defect"
-
-// Defect renders a Markdown bug report on a failed requirement: the documented and observed behavior, the requests that
-// reproduce it on any cluster, and the environment. It returns ErrNoDefect if no check failed the requirement.
-func (r *Report) Defect(id spec.ID) ([]byte, error) {
+// Defect renders a Markdown bug report on a failed requirement: the documented and observed behavior, the script that
+// reproduces it, if there is one, and the environment. It returns ErrNoDefect if no check failed the requirement.
+func (r *Report) Defect(id spec.ID, script []byte) ([]byte, error) {
 	failing, err := r.SimplestChecks(id)
 	if err != nil {
 		return nil, err
@@ -60,15 +60,13 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		}
 	}
 	b.WriteString("\n## How to reproduce it\n\n")
-	easiest, _ := r.FailedChecks(id) // SimplestChecks has already returned any error
-	if t := easiest[0].Failure.Transcript; t != nil && t.Obstacle == "" {
-		fmt.Fprintf(&b, "The cluster had the Service CIDR %s. `conformance report defect REPORT %s --script` writes a script that needs only bash and kubectl.\n\n",
-			MarkdownText(strings.Join(t.ServiceCIDRs, ",")), id)
-	}
-	if requests := failing[0].Failure.Reproduce; len(requests) > 0 {
-		requests = slices.DeleteFunc(portableRequests(requests), func(request string) bool { return strings.HasPrefix(request, "kubectl create namespace ") })
-		fmt.Fprintf(&b, "The requests that the check sent, with the values that this cluster chose:\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
-			escapeCodeBlock(runNamespacePattern.ReplaceAllString(strings.Join(requests, "\n"), defectNamespace)))
+	if script != nil {
+		fence := "```"
+		for bytes.Contains(script, []byte(fence)) {
+			fence += "`"
+		}
+		fmt.Fprintf(&b, "This script needs bash and kubectl, and exits 1 if the bug shows. The steps are at its top.\n\n"+
+			"<details><summary>reproduce.sh</summary>\n\n%sbash\n%s%s\n\n</details>\n\n", fence, script, fence)
 	}
 	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(r.Focus(id)), r.environmentMarkdown())
 	return []byte(b.String()), nil
@@ -77,40 +75,16 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 // Focus returns the value of --focus that tests a failed requirement again.
 func (r *Report) Focus(id spec.ID) string { return strings.Join(r.focusPatterns(id), ",") }
 
-// portableRequests rewrites requests so that another cluster accepts them. From each object that was read back, it removes what the
-// API server had set: the object's identity and its allocated cluster IPs.
-func portableRequests(requests []string) []string {
-	rewritten := make([]string, len(requests))
-	for i, request := range requests {
-		rewritten[i] = request
-		command, body, found := strings.Cut(request, " <<<'")
-		if !found || !strings.HasSuffix(body, "}'") {
-			continue
-		}
-		var object struct {
-			APIVersion string         `json:"apiVersion"`
-			Kind       string         `json:"kind"`
-			Metadata   map[string]any `json:"metadata"`
-			Spec       map[string]any `json:"spec,omitempty"`
-			Status     map[string]any `json:"status,omitempty"`
-		}
-		if json.Unmarshal([]byte(strings.ReplaceAll(strings.TrimSuffix(body, "'"), `'\''`, "'")), &object) != nil || object.Metadata["managedFields"] == nil {
-			continue
-		}
-		for _, field := range []string{"uid", "resourceVersion", "creationTimestamp", "generation", "managedFields", "namespace"} {
-			delete(object.Metadata, field)
-		}
-		if ip, _ := object.Spec["clusterIP"].(string); ip != "" && !slices.ContainsFunc(rewritten[:i], func(before string) bool { return strings.Contains(before, `"`+ip+`"`) }) {
-			if ips, _ := object.Spec["clusterIPs"].([]any); len(ips) > 0 && ips[0] == ip {
-				delete(object.Spec, "clusterIP")
-				delete(object.Spec, "clusterIPs")
-			}
-		}
-		if text, err := json.Marshal(object); err == nil {
-			rewritten[i] = command + " <<<'" + strings.ReplaceAll(string(text), "'", `'\''`) + "'"
-		}
+// Transcript returns what the check did until it failed requirement id, or nil. Earlier releases kept a transcript of traffic
+// with the Failure, and no script is made from that.
+func (c *CheckVerdict) Transcript(id spec.ID) *transcript.Transcript {
+	if i := slices.IndexFunc(c.Outcomes, func(o verdict.Outcome) bool { return o.Requirement == id && o.Transcript != nil }); i >= 0 {
+		return c.Outcomes[i].Transcript
 	}
-	return rewritten
+	if t := c.Failure.Transcript; t != nil && len(t.Nodes) > 0 {
+		return nil
+	}
+	return c.Failure.Transcript
 }
 
 // Accused returns the name of the component responsible for a requirement: the service proxy, DNS, load balancer provider or control plane.

@@ -98,14 +98,14 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	if len(failed) == 0 {
 		return nil, fmt.Errorf("%s: %w", id, ErrNoDefect)
 	}
-	slices.SortStableFunc(failed, func(a, b *CheckVerdict) int { return cmp.Compare(a.reproductionEffort(), b.reproductionEffort()) })
+	slices.SortStableFunc(failed, func(a, b *CheckVerdict) int { return cmp.Compare(a.reproductionEffort(id), b.reproductionEffort(id)) })
 	return failed, nil
 }
 
-func (c *CheckVerdict) reproductionEffort() int {
+func (c *CheckVerdict) reproductionEffort(id spec.ID) int {
 	const withoutScript = 1 << 20
-	if t := c.Failure.Transcript; t != nil && t.Obstacle == "" {
-		return len(t.Steps)
+	if t := c.Transcript(id); t.Repeatable() {
+		return t.Effort()
 	}
 	shrunk := func(o result.Outcome) bool { return o.Context != nil && len(o.Context.Needs) > 0 }
 	if c.Failure.Diagnosed && !slices.ContainsFunc(c.Outcomes, shrunk) { // rank it last: the scenario was not minimized

@@ -159,7 +159,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	context := cmp.Or(o.Context, &verdict.Context{})
 	v.Facts, v.neededSettings = contextDetails(context), strings.Join(triggeringSettings(id, context.Needs), ", or without ")
 	v.isMinimal = len(context.Needs) > 0
-	v.hasScript, v.complexity = c.Failure.Transcript != nil && c.Failure.Transcript.Obstacle == "", len(context.Steps)
+	v.hasScript, v.complexity = c.Transcript(id).Repeatable(), len(context.Steps)
 	for _, s := range context.Services {
 		v.complexity += 4 + len(s.Settings)
 	}

@@ -82,6 +82,7 @@ func serverChosenFields(body []byte) string {
 			ClusterIP   string   `json:"clusterIP,omitempty"`
 			ClusterIPs  []string `json:"clusterIPs,omitempty"`
 			HealthCheck int      `json:"healthCheckNodePort,omitempty"`
+			Affinity    any      `json:"sessionAffinityConfig,omitempty"`
 			Ports       []struct {
 				NodePort int `json:"nodePort,omitempty"`
 			} `json:"ports,omitempty"`

@@ -21,9 +21,34 @@ type Transcript struct {
 	// Disruptive says that the check could affect other workloads.
 	Disruptive bool     `json:"disruptive,omitempty"`
 	Namespaces []string `json:"namespaces,omitempty"`
-	// Nodes is empty unless the check sends traffic.
-	Nodes []Node `json:"nodes,omitempty"`
-	Steps []Step `json:"steps,omitempty"`
+	// Nodes is empty unless the check sends traffic. ExternalClient holds the addresses of the external client, if they are known.
+	Nodes          []Node   `json:"nodes,omitempty"`
+	ExternalClient []string `json:"externalClient,omitempty"`
+	// Intermittent says that the failure did not show every time. Affinity says that it may depend on the pod that a client is pinned to.
+	Intermittent bool   `json:"intermittent,omitempty"`
+	Affinity     bool   `json:"affinity,omitempty"`
+	Steps        []Step `json:"steps,omitempty"`
+}
+
+// Impossible returns the transcript of a failure that no script can repeat.
+func Impossible(reason string) *Transcript { return &Transcript{Obstacle: reason} }
+
+// Repeatable reports whether t exists and has no obstacle.
+func (t *Transcript) Repeatable() bool { return t != nil && t.Obstacle == "" }
+
+// Effort ranks the transcripts of one bug: the fewer steps, and the less is left to chance, the lower it is.
+func (t *Transcript) Effort() int {
+	effort := len(t.Steps)
+	for _, s := range t.Steps {
+		effort += len(s.Probes) * 2
+	}
+	if t.Affinity {
+		effort += 10
+	}
+	if t.Intermittent {
+		effort += 1000
+	}
+	return effort
 }
 
 // Needs says how closely a cluster must match the original one to run a reproduction script. Each value implies the earlier ones.
@@ -41,9 +66,11 @@ const (
 type Node struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses,omitempty"`
+	// Zone is set only if the failure may depend on it.
+	Zone string `json:"zone,omitempty"`
 }
 
-// Step is one of: a request, an action on a pod, a set of probes, or a pause.
+// Step is one of: a request, an action on a pod, a wait for the proxies with at most one probe, or a pause.
 type Step struct {
 	Request  *Request  `json:"request,omitempty"`
 	Response *Response `json:"response,omitempty"`
@@ -54,7 +81,7 @@ type Step struct {
 
 	Pod *Pod `json:"pod,omitempty"`
 
-	// What describes the change that Probes observe, such as "the Service is created".
+	// What describes the change that the proxies have to apply, such as "the Service is created".
 	What   string  `json:"what,omitempty"`
 	Probes []Probe `json:"probes,omitempty"`
 
@@ -161,29 +188,43 @@ type Port struct {
 	Number   int    `json:"containerPort"`
 }
 
-// Probe is a series of TCP connections from a pod, or from the host network of a node.
+// Probe is a series of connections or datagrams from a pod, from the host network of a node, or from outside through a gateway node.
 //
-// An outcome is "refused", "unreachable", "dropped", or "POD:PORT" for an answer. Where the source address that the
-// backend sees matters, "POD:PORT:preserved" and "POD:PORT:translated" say whether it is the client's own.
+// An outcome is "refused", "unreachable", "dropped", "reset", "http-STATUS", "other" for a response from something else, or "POD:PORT". Where
+// the source address that the backend sees matters, "POD:PORT:preserved" and "POD:PORT:translated" say whether it is the client's own.
 type Probe struct {
-	Pod   string `json:"pod,omitempty"`
-	Node  string `json:"node,omitempty"`
-	To    string `json:"to"`
-	Count int    `json:"count"`
-	// Allowed are the outcomes that a correct implementation may produce.
+	Pod     string `json:"pod,omitempty"`
+	Node    string `json:"node,omitempty"`
+	Gateway string `json:"gateway,omitempty"`
+	To      string `json:"to"`
+	Count   int    `json:"count"`
+	// These have the meaning that they have in candidate.Probe.
+	Protocol    string `json:"protocol,omitempty"`
+	Path        string `json:"path,omitempty"`
+	SourcePort  int    `json:"sourcePort,omitempty"`
+	Connection  string `json:"connection,omitempty"`
+	Unconnected bool   `json:"unconnected,omitempty"`
+
+	// Failed marks the last probe, which is why the check failed. Allowed are the outcomes that a correct implementation may give it.
+	Failed  bool     `json:"failed,omitempty"`
 	Allowed []string `json:"allowed"`
-	// Spread says whether every allowed pod must answer, or the same pod each time.
-	Spread Spread `json:"spread,omitempty"`
-	// Failed is set if the probe is why the check failed, and Answered if a pod answered every connection.
-	Failed   bool `json:"failed,omitempty"`
-	Answered bool `json:"answered,omitempty"`
+	Spread  Spread   `json:"spread,omitempty"`
+	// Timeout is the session affinity timeout in seconds, if Spread is about it.
+	Timeout int `json:"timeout,omitempty"`
+
+	// Answered says that an earlier probe got responses. If Pinned is set, what follows holds only for a client that reached this pod.
+	Answered bool   `json:"answered,omitempty"`
+	Pinned   string `json:"pinned,omitempty"`
 }
 
 // Spread is how connections must be distributed over the allowed outcomes.
 type Spread string
 
-// The distributions. The empty value allows any distribution.
+// The distributions: every allowed pod answers, or always the same, or the same within the affinity timeout, or another after it. The empty
+// value allows any distribution.
 const (
-	EachPod Spread = "each"
-	OnePod  Spread = "one"
+	EachPod        Spread = "each"
+	OnePod         Spread = "one"
+	SessionLasts   Spread = "lasts"
+	SessionExpires Spread = "expires"
 )

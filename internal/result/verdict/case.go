@@ -32,6 +32,8 @@ type Case struct {
 	Shrunk bool `json:"shrunk,omitempty"`
 	// Formerly is only in stored reports.
 	Formerly []spec.ID `json:"formerly,omitempty"`
+	// Recording is the *recording.Case of a probe, until its check ends.
+	Recording any `json:"-"`
 }
 
 // Place is where traffic comes from or goes to.

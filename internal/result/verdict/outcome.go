@@ -4,9 +4,11 @@ package verdict
 
 import (
 	"slices"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // State is the result for one requirement in one run of one check.
@@ -35,6 +37,10 @@ type Outcome struct {
 	Observations []Case `json:"observations,omitempty"`
 	// Context says what the check had set up and done when it failed.
 	Context *Context `json:"context,omitempty"`
+	// Time is when the check saw the failure, by the clock of the machine that ran it.
+	Time time.Time `json:"time,omitzero"`
+	// Transcript is what a script needs to repeat a failure of traffic.
+	Transcript *transcript.Transcript `json:"transcript,omitempty"`
 	// Cases is only in stored reports.
 	Cases []string `json:"cases,omitempty"`
 	// TestedBy is what a run needs to test a requirement that was left out, such as "--slow".

@@ -47,7 +47,7 @@ type step struct {
 	// mayDiverge is true if a correct server may accept a request that was rejected in the recording, or the reverse. If it does, the script passes at once.
 	mayDiverge bool
 
-	// probe is the connection attempt that the script makes. The fields host and port are its destination.
+	// probe is the step's probe, if any. The fields host and port are its destination.
 	probe      *transcript.Probe
 	host, port template
 }
@@ -57,7 +57,8 @@ type variable struct {
 	id    int
 	kind  valueKind
 	value string // the value in the recorded run
-	// step and path locate the value in a response or a pod. For a node's name or address, node is set instead of step.
+	// step and path locate the value in a response or a pod. For a node's name, zone or address, node is set instead of step.
+	// The address of the external client has neither.
 	step *step
 	node string
 	path string
@@ -75,6 +76,7 @@ const (
 	objectName      valueKind = "name"
 	continueToken   valueKind = "token"
 	nodeName        valueKind = "node"
+	zoneName        valueKind = "zone"
 	namespace       valueKind = "ns"
 )
 
@@ -193,12 +195,7 @@ func newPlan(t *transcript.Transcript) (*plan, error) {
 		}
 		p.addVariable(variable{kind: namespace, value: name})
 	}
-	for _, node := range t.Nodes {
-		p.addVariable(variable{kind: nodeName, value: node.Name, node: node.Name})
-		for _, a := range node.Addresses {
-			p.addVariable(variable{kind: address, value: a, node: node.Name})
-		}
-	}
+	p.addNodeVariables()
 	for _, recorded := range t.Steps {
 		s := &step{Step: recorded}
 		switch {
@@ -206,8 +203,8 @@ func newPlan(t *transcript.Transcript) (*plan, error) {
 			err = p.templatizeRequest(s)
 		case s.Pod != nil:
 			err = p.validatePodAndAddVariables(s)
-		default:
-			p.chooseProbe(s)
+		case len(s.Probes) > 0:
+			err = p.templatizeProbe(s)
 		}
 		if err != nil {
 			return nil, err

@@ -19,9 +19,8 @@ type Policy struct {
 	// NodeSelector and Tolerations use the syntax of the run's flags. They are the defaults of $NODE_SELECTOR and $TOLERATIONS.
 	NodeSelector string
 	Tolerations  []string
-	// Image and PullSecret are only suggested in a comment. A report is untrusted, so it must not choose what runs in the
-	// host network, or which Secret is read.
-	Image, PullSecret string
+	// PullSecret is only suggested in a comment. A report is untrusted, so it must not choose which Secret is read.
+	PullSecret string
 }
 
 func quoteJSON(value any) string {
@@ -56,16 +55,14 @@ func (w *scriptWriter) writeCreateNamespace(v *variable, traffic bool) {
 	w.writeLine("%s", command)
 }
 
-// writePodSettings writes the shell variables that the functions need_nodes and start_pod of library.sh read.
+// writePodSettings writes the shell variables that the functions need_nodes and start_pod of traffic.sh read.
 func (w *scriptWriter) writePodSettings() {
 	p := &w.policy
-	for _, v := range [][2]string{{"IMAGE", p.Image}, {"PULL_SECRET", p.PullSecret}} {
-		if v[1] != "" {
-			w.writeLine("%s", shellComment("To pull as the run did, set "+v[0]+"="+v[1]))
-		}
+	if p.PullSecret != "" {
+		w.writeLine("%s", shellComment("To pull as the run did, set PULL_SECRET="+p.PullSecret))
 	}
 	w.writeLine("NODE_SELECTOR=${NODE_SELECTOR-%s} TOLERATIONS=${TOLERATIONS-%s}", shellQuote(p.NodeSelector), shellQuote(strings.Join(p.Tolerations, " ")))
-	w.writeLine("pod_labels=%s pod_resources=%s", quoteJSON(mergeLabels(nil, p.ObjectLabels)), quoteJSON(p.Resources))
+	w.writeLine("object_labels=%s pod_resources=%s", quoteJSON(mergeLabels(nil, p.ObjectLabels)), quoteJSON(p.Resources))
 	if p.NamespaceLabels[testobjects.PodSecurityLabel] == "restricted" {
 		w.writeLine("restrict_pods")
 	}

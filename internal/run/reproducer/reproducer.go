@@ -6,14 +6,13 @@
 // is about. Either way, the finished script is then replayed on the reference with many seeds and Service CIDRs. That
 // shows which clusters the script can run on. A script that does not pass every time is discarded.
 //
-// For traffic, the transcript says which outcomes each probe allows.
+// For traffic, the transcript says which outcomes the last probe allows (see package recording).
 package reproducer
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
@@ -40,7 +39,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 	if err != nil {
 		return nil, err
 	}
-	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // no check can be scripted; explain why for the simplest check, which is the one the report shows
+	if t := failed[0].Transcript(id); t != nil && t.Obstacle != "" { // no check can be scripted; explain why for the simplest check, which is the one the report shows
 		failed, _ = r.SimplestChecks(id)
 	}
 	var first error
@@ -51,7 +50,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 				facts = o.Facts(false)
 			}
 		}
-		p, err := planFor(ctx, c.Failure.Transcript, c.Failure.Message, r.Candidate.Version, facts...)
+		p, err := planFor(ctx, c.Transcript(id), c.Failure.Message, r.Candidate.Version, facts...)
 		if err == nil {
 			p.policy = policy
 			return p.script(scriptHeading(r, c, spec.Default().Get(id))), nil
@@ -72,7 +71,7 @@ func planFor(ctx context.Context, t *transcript.Transcript, message, version str
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(t.Steps, func(s transcript.Step) bool { return len(s.Probes) > 0 }) {
+	if len(t.Nodes) > 0 {
 		return p, p.planTrafficScript()
 	}
 	p.facts = cmp.Or(facts...)

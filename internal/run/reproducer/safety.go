@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/internal/model/hazard"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // This file restricts a script to what a check would do, because a report is untrusted input.
@@ -21,6 +22,7 @@ var acceptedPaths = []string{
 	`^/(version|openapi/.*|api|api/v1|api/v1/services)/?$`,
 	`^/api/v1/namespaces(/reproducer-[0-9-]+)?$`,
 	`^/(api|apis/discovery.k8s.io)/v1/namespaces/[^/]+/(services|endpoints|endpointslices)(/|$)`,
+	`^/api/v1/namespaces/reproducer-[0-9-]+/pods/[^/]+$`,
 	`^/apis/networking.k8s.io/[^/]+/(servicecidrs|ipaddresses)(/|$)`,
 }
 
@@ -39,11 +41,18 @@ func (p *plan) checkAllowedRequests() error {
 			return v.value
 		}), "?")
 		foreign := strings.Contains(path, "/namespaces/") && !strings.Contains(path, "/namespaces/reproducer-1") && path != "/api/v1/namespaces/default/services/kubernetes"
-		if !acceptedPathPattern.MatchString(path) || strings.Contains(path, "%2") || s.Request.Writes() && s.Request.Method != http.MethodPost && foreign && s.recordedResponse.Code != http.StatusNotFound {
+		if !acceptedPathPattern.MatchString(path) || strings.Contains(path, "/pods/") && !onlySetsLabels(s.Request) || strings.Contains(path, "%2") || s.Request.Writes() && s.Request.Method != http.MethodPost && foreign && s.recordedResponse.Code != http.StatusNotFound {
 			return noScriptErrorf("the check sends %s %s, which a script may not", s.Request.Method, s.Request.Path())
 		}
 	}
 	return nil
+}
+
+func onlySetsLabels(q *transcript.Request) bool {
+	var patch struct {
+		Metadata struct{ Labels map[string]*string }
+	}
+	return q.Method == http.MethodPatch && yaml.UnmarshalStrict([]byte(q.Body), &patch) == nil
 }
 
 // disruptionRisk describes how the script could affect other workloads, or returns "" if it cannot.

@@ -13,17 +13,23 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// shellLibrary holds the shell functions for scripts, separated by blank lines. Each script includes only the functions that it calls.
-//
-//go:embed library.sh
-var shellLibrary string
+var (
+	// shellLibrary and trafficLibrary hold shell functions, separated by blank lines. Each script includes only the functions that it calls.
+	//go:embed library.sh
+	shellLibrary string
+	//go:embed traffic.sh
+	trafficLibrary string
+	//go:embed agent.py
+	agentProgram string
+)
 
 var shellFunctionPattern = regexp.MustCompile(`(?m)^(\w+)\(\) \{`)
 
 // script returns the whole script: its heading, the steps as the function main, and the functions that they need.
 func (p *plan) script(heading string) []byte {
-	main := "main() {\n" + p.mainBody() + "}\n"
-	paragraphs := strings.Split(strings.TrimSpace(shellLibrary), "\n\n")[1:] // the first paragraph is the file's header comment
+	main := p.mainFunctions()
+	split := func(library string) []string { return strings.Split(strings.TrimSpace(library), "\n\n")[1:] } // the first paragraph is the file's header comment
+	paragraphs := slices.Insert(split(shellLibrary), 1, split(trafficLibrary)...)
 	included, text := make([]bool, len(paragraphs)), main
 	for more := true; more; {
 		more = false
@@ -34,13 +40,14 @@ func (p *plan) script(heading string) []byte {
 			}
 		}
 	}
-	script := "#!/usr/bin/env bash\n" + heading + "\n" + main
+	library := ""
 	for i, paragraph := range paragraphs {
 		if included[i] {
-			script += "\n" + paragraph + "\n"
+			library += "\n" + paragraph + "\n"
 		}
 	}
-	return []byte(strings.Replace(script, "@ACCEPTED_PATHS@", strings.Join(acceptedPaths, ","), 1))
+	library = strings.NewReplacer("@ACCEPTED_PATHS@", strings.Join(acceptedPaths, ","), "@AGENT@\n", agentProgram).Replace(library)
+	return []byte("#!/usr/bin/env bash\n" + heading + "\n" + main + library)
 }
 
 const maxMessageLines = 16
@@ -50,7 +57,7 @@ func scriptHeading(r *report.Report, c *report.CheckVerdict, requirement *spec.R
 	for _, source := range spec.Default().References(requirement) {
 		lines = append(lines, source.URL)
 	}
-	t := c.Failure.Transcript
+	t := c.Transcript(requirement.ID)
 	lines = append(lines, "", fmt.Sprintf("On %s, with the Service CIDR %s:", r.Accused(requirement.ID), strings.Join(t.ServiceCIDRs, ",")))
 	message := strings.Split(strings.TrimSpace(c.Failure.Message), "\n")
 	for _, line := range message[:min(len(message), maxMessageLines)] {
@@ -60,6 +67,13 @@ func scriptHeading(r *report.Report, c *report.CheckVerdict, requirement *spec.R
 		"It needs bash and kubectl, and uses kubectl's current context. It works in a new namespace, which it deletes.",
 		"Requests go through a temporary `kubectl proxy` on localhost, so that they arrive exactly as written.",
 		"Exit status: 1 if the bug shows, 0 if it does not, 2 if the cluster does not fit or the setup fails.")
+	if len(t.Nodes) > 0 {
+		lines = append(lines, "Its pods run Python; set IMAGE to use a mirror. Set ATTEMPTS to try more often.")
+	}
+	if last := t.Steps[len(t.Steps)-1].Probes; len(last) > 0 && last[0].Gateway != "" {
+		lines = append(lines, "On kind, the external client is a container, to which the nodes get a temporary route. Elsewhere, set EXTERNAL_CLIENT to a command",
+			"that starts a shell with python3, such as 'ssh HOST'. That host must route 198.19.0.0/16 and 2001:db8:51::/112 through the node $GATEWAY.")
+	}
 	var b strings.Builder
 	for _, line := range lines {
 		b.WriteString(shellComment(line) + "\n")

@@ -22,10 +22,6 @@ type scriptWriter struct {
 	countByKind   map[valueKind]int
 	// loopCounter is the shell loop variable $i, which replaces the number in object names inside a loop.
 	loopCounter *variable
-	// nodes are the recorded nodes that the script needs. startingPods are the steps whose pods it has started but not yet waited for.
-	nodes         []string
-	startingPods  []*step
-	hasHostClient map[string]bool // the nodes that have a client in their host network
 }
 
 const maxRetrySeconds = 60
@@ -42,8 +38,9 @@ func (w *scriptWriter) variableName(v *variable) string {
 	return w.variableNames[v]
 }
 
-func (p *plan) mainBody() string {
-	w := &scriptWriter{plan: p, usedVariables: map[*variable]bool{}, variableNames: map[*variable]string{}, countByKind: map[valueKind]int{}, hasHostClient: map[string]bool{}}
+// mainFunctions returns the function main, and for traffic also the function steps, which main repeats.
+func (p *plan) mainFunctions() string {
+	w := &scriptWriter{plan: p, usedVariables: map[*variable]bool{}, variableNames: map[*variable]string{}, countByKind: map[valueKind]int{}}
 	w.loopCounter = p.addVariable(variable{})
 	w.variableNames[w.loopCounter], w.variableNames[p.variableByValue[p.Namespaces[0]]], w.countByKind[namespace] = "i", "ns", 1
 	for _, s := range p.steps {
@@ -52,26 +49,21 @@ func (p *plan) mainBody() string {
 		}
 	}
 	w.writePreconditions()
-	for i := 0; i < len(p.steps); i++ {
-		s := p.steps[i]
-		if s.Pod == nil || s.Pod.Action != transcript.Start {
-			w.writeAwaitPods()
-		}
-		if len(w.startingPods) == 0 {
-			w.writeLine("")
-		}
-		switch {
-		case s.Request != nil:
-			i += w.writeRequests(p.steps[i:]) - 1
-		case s.Pod != nil:
-			w.writePodStep(s)
-		case s.probe != nil:
-			w.writeProbeStep(s)
-		default:
-			w.writeLine("sleep %d", max(0, s.Seconds))
-		}
+	if len(p.Nodes) > 0 {
+		return w.trafficFunctions()
 	}
-	return strings.ReplaceAll("  "+strings.Join(w.lines, "\n  ")+"\n", "\n  \n", "\n\n")
+	for i := 0; i < len(p.steps); {
+		w.writeLine("")
+		i += w.writeRequests(p.steps[i:])
+	}
+	return w.function("main")
+}
+
+// function returns the lines so far as a shell function, and begins the next.
+func (w *scriptWriter) function(name string) string {
+	body := strings.ReplaceAll("  "+strings.Join(w.lines, "\n  ")+"\n", "\n  \n", "\n\n")
+	w.lines = nil
+	return name + "() {\n" + body + "}\n"
 }
 
 func (w *scriptWriter) writePreconditions() {
@@ -81,7 +73,7 @@ func (w *scriptWriter) writePreconditions() {
 	if oldest, newest := minorVersionRange(w.Versions); oldest > 0 || newest < anyFutureMinor {
 		w.writeLine("need_minor_version %d %d", oldest, newest)
 	}
-	traffic := w.steps[len(w.steps)-1].probe != nil
+	traffic := len(w.Nodes) > 0
 	var families, cidrs []string
 	for _, cidr := range w.cidrs {
 		families, cidrs = append(families, familyOf(cidr.Addr())), append(cidrs, cidr.String())
@@ -109,15 +101,11 @@ func (w *scriptWriter) writePreconditions() {
 	if slices.ContainsFunc(w.steps, func(s *step) bool { return strings.Contains(string(s.body), "finalizers") }) {
 		w.writeLine("before_cleanup=drop_finalizers")
 	}
-	if slices.ContainsFunc(w.steps, func(s *step) bool {
+	if !traffic && slices.ContainsFunc(w.steps, func(s *step) bool {
 		_, ports := w.literalAddressesAndPorts(s)
 		return len(ports) > 0 || slices.ContainsFunc(s.bands, func(b band) bool { return b.kind == nodePort })
 	}) || w.clusterRequirement == transcript.EmptyRanges && w.nodePorts != spec.DefaultNodePorts {
 		w.writeLine("need_node_ports %s", w.nodePorts)
-	}
-	if traffic {
-		w.writePodSettings()
-		w.writeNodeSelection()
 	}
 }
 
