@@ -102,6 +102,9 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	if failed != nil {
 		n.PodsLive(ctx)
 		s.cases = failed
+		if onlyKnown == nil || !onlyKnown(failed, outcomes) { // a generated check deletes its objects before it reports a failure
+			n.callOnFailure(ctx)
+		}
 	}
 	defer n.recordProbes(what, s.cases, outcomes)
 	return n.observations(what, waited, len(cases), s.originalIndexes, s.cases, outcomes)

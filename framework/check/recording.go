@@ -82,7 +82,9 @@ func (r *running) addTranscript(o *Outcome) {
 		t, seen := recording.Transcribe(o.Observations, services, cmp.Or(o.Context, &verdict.Context{}))
 		o.Transcript, o.Time = r.cp.withCluster(t, r.declared, r.result.ServiceCIDR), cmp.Or(seen, o.Time)
 	}
-	o.Time = o.Time.UTC().Truncate(time.Millisecond)
+	if o.Time = o.Time.UTC().Truncate(time.Millisecond); onVirtualClock() { // there is no log to match, and a seed always gives the same failure
+		o.Time = time.Time{}
+	}
 	for i := range o.Observations {
 		o.Observations[i].Recording = nil
 	}

@@ -108,6 +108,7 @@ type running struct {
 	declared      *Declaration
 	// unmetUses are the features that the unmet cases of a demand use, one list for each kind of case.
 	unmetUses [][]string
+	onFailure sync.Once
 	// failedAt is when an assertion ended the check.
 	failedAt time.Time
 	// recorder is set for a check with a timeline.
@@ -191,6 +192,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		current.cp = cp
 		ginkgo.DeferCleanup(cp.noteOutage)
 		ginkgo.DeferCleanup(cp.clean, ginkgo.NodeTimeout(cleanTimeout))
+		ginkgo.DeferCleanup(cp.noteFailure)
 		ginkgo.DeferCleanup(cp.noteDisturbance)
 		if lender, ok := lease.(contract.NamespaceLender); ok && lender.LentNamespace() != "" {
 			cp.live(lender.LentNamespace())

@@ -59,6 +59,8 @@ type Setup struct {
 	MaxWait time.Duration
 	// KeepFailed gives each check a namespace of its own, which stays if the check fails.
 	KeepFailed bool
+	// OnFailure, if set, is called once for a check that fails, while its objects exist. What it returns becomes evidence.
+	OnFailure func(ctx context.Context, check, namespace string, access candidate.Access) string
 	// Features are the features that the candidate claims; nil claims all.
 	Features []string
 	// Profiles are the profiles that the candidate claims, of which optional features are a part; nil claims all.

@@ -89,6 +89,7 @@ func (f *runFlags) buildOptionTable() options.Table {
 			{Name: "config", Value: &f.configFile, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},
 			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
 			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "how long a change may take to take effect, such as 3s during development or 5m on a slow cluster (default: usually 60s on a cluster, otherwise 30s); a check that allows less than 30s never waits longer"},
+			{Name: "on-failure", Value: &f.OnFailure, Traits: options.Shell | options.NoRerun, Help: "shell command to run when a check fails, before its objects are deleted; it gets KUBECONFIG, CONFORMANCE_FAILED_CHECK and CONFORMANCE_FAILED_NAMESPACE"},
 			{Name: "parallel", Value: &f.Parallel, Help: "number of worker processes (default: set by the tier)"},
 			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: that of the baseline in --expectations; otherwise random, or 1 with --shard)"},
 		}.About(topicExecution),

@@ -46,6 +46,8 @@ type Selection struct {
 	MaxWait time.Duration `json:"maxWait,omitempty"`
 	// KeepFailed is that of check.Setup.
 	KeepFailed bool `json:"keepFailed,omitempty"`
+	// OnFailure is a shell command for check.Setup.OnFailure.
+	OnFailure string `json:"onFailure,omitempty"`
 	// ReportSteps is that of check.Setup.
 	ReportSteps bool `json:"reportSteps,omitempty"`
 	// Features are the features that the candidate claims; empty claims all.
@@ -264,6 +266,9 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 	}
 	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
 	setup.Explore = s.Explore
+	if s.OnFailure != "" {
+		setup.OnFailure = s.runOnFailure
+	}
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 			if s.Done[result.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {
