@@ -95,7 +95,7 @@ func renderersForFormats(formats []string) (renderers []report.Face, err error) 
 	}
 	var names []string
 	byName := map[string]report.Face{}
-	for _, f := range append(slices.Clone(report.Faces), report.RequirementIDs(), report.ProwJUnit(), report.MetricsAs("metrics.txt")) {
+	for _, f := range append(slices.Clone(report.Faces), report.RequirementIDs(), report.ProwJUnit(), report.MetricsAs(report.MetricsFile)) {
 		names = append(names, f.Name)
 		byName[f.Name] = f
 	}

@@ -13,7 +13,8 @@ func newReportDiff() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff OLD NEW",
 		Short: "show new bugs, fixed bugs and what is no longer tested; exit code 1 on a regression",
-		Long: "Show the new bugs, the fixed bugs and the requirements that are no longer tested. A bug is fixed only if its failed cases ran again and passed.\n" +
+		Long: "Show the new bugs, the fixed bugs and the requirements that are no longer tested, and changes of behavior, such as a much slower proxy.\n" +
+			"A bug is fixed only if its failed cases ran again and passed.\n" +
 			"The exit code is 1 on a regression: a new bug, or a requirement that passed and is inconclusive.\n" +
 			"A bug is new if the known deviations from `report baseline OLD` would not cover it.\n" +
 			"If OLD did not try its cases, it is listed apart, and the exit code is the same.\n" + reportArgumentHelp,
@@ -44,7 +45,7 @@ func newReportDiff() *cobra.Command {
 				if note := report.ComparisonNote(reports[0], reports[1]); note != "" {
 					fmt.Fprintln(out, "note:", note)
 				}
-				report.WriteChanges(out, paletteFor(isTerminal(out)), changes)
+				report.WriteChanges(out, paletteFor(isTerminal(out)), changes, report.BehaviorChanges(reports[0], reports[1])...)
 			case "md":
 				fmt.Fprint(out, report.ChangesMarkdown(reports[0], reports[1], changes))
 			case "json":

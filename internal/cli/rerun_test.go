@@ -69,8 +69,8 @@ func TestMetricsOfAPublishedBundleHaveItsMode(t *testing.T) {
 	}
 	file := filepath.Join(dir, r.Submitter.Project, r.Submitter.Version, "dsr", "bundle.tar.gz")
 	mustWriteFile(t, file, mustReadFile(t, storedBundlePath))
-	expectExitAndOutput(t, dir, 0, "metrics.txt", "report", "render", file, "--format", "metrics", "--to", "out")
-	if !strings.Contains(mustReadFile(t, filepath.Join(dir, "out/metrics.txt")), `variant="dsr"`) {
+	expectExitAndOutput(t, dir, 0, "metrics.prom", "report", "render", file, "--format", "metrics", "--to", "out")
+	if !strings.Contains(mustReadFile(t, filepath.Join(dir, "out/metrics.prom")), `variant="dsr"`) {
 		t.Error("the labels lack the mode")
 	}
 }

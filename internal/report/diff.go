@@ -202,6 +202,9 @@ func ChangesMarkdown(old, now *Report, changes []Change) string {
 	if note := ComparisonNote(old, now); note != "" {
 		fmt.Fprintf(&b, "\nNote: %s.\n", note)
 	}
+	for _, line := range BehaviorChanges(old, now) {
+		fmt.Fprintf(&b, "\nChange of behavior: %s\n", MarkdownText(line))
+	}
 	if len(changes) > 0 {
 		b.WriteString("\n| change | requirement | level | before | after | details |\n|---|---|---|---|---|---|\n")
 	}

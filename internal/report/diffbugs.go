@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
@@ -188,8 +189,15 @@ func summarizeBugCounts(changes []Change) string {
 	return text
 }
 
-// WriteChanges writes the changes for a terminal: new bugs, fixed bugs, and what is no longer tested.
-func WriteChanges(w io.Writer, p Palette, changes []Change) {
+// WriteChanges writes the changes for a terminal: new bugs, fixed bugs, and what is no longer tested. behavior is the result of BehaviorChanges.
+func WriteChanges(w io.Writer, p Palette, changes []Change, behavior ...string) {
+	if len(behavior) > 0 {
+		fmt.Fprintf(w, "%sChanges of behavior%s\n", p.Yellow, p.Reset)
+		for _, line := range behavior {
+			fmt.Fprintln(w, strings.Join(wrapWithPrefixes("  ", "    ", line), "\n"))
+		}
+		fmt.Fprintln(w)
+	}
 	for _, section := range []struct{ heading, title, color string }{
 		{headingNewBug, "New bugs", p.Red}, {headingNotTriedBefore, "Failures in cases that the old run did not try", p.Yellow},
 		{headingFixedBug, "Fixed bugs", p.Green}, {headingNoLongerTested, "No longer tested", p.Yellow}, {headingOtherChange, "Other changes", ""},

@@ -26,5 +26,8 @@ var Faces = []Face{
 	{"requirements", RequirementsFile, (*Report).RequirementsJUnit},
 }
 
+// MetricsFile is the name under which `report render` writes the metrics. The textfile collector of node_exporter reads only *.prom.
+const MetricsFile = "metrics.prom"
+
 // MetricsAs returns the optional OpenMetrics format, to be written to the given file.
 func MetricsAs(file string) Face { return Face{"metrics", file, (*Report).Metrics} }

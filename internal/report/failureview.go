@@ -45,9 +45,6 @@ type failureView struct {
 	message               string
 	// unreachedMusts lists the MUST requirements that were not reached because a SHOULD or MAY failure ended the check.
 	unreachedMusts []spec.ID
-	// neededSettings lists the settings without which a randomly generated scenario passes. isMinimal is set if the scenario shown is minimized.
-	neededSettings string
-	isMinimal      bool
 	// Of several failures, the one with the lowest complexity (easiest to read) is shown. hasScript is set if a script can reproduce the failure.
 	complexity int
 	hasScript  bool
@@ -74,10 +71,6 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 			v.OtherChecks = append(v.OtherChecks, title)
 		}
 		v.hasScript = v.hasScript || other.hasScript
-		if !v.isMinimal && v.neededSettings == "" && other.neededSettings != "" {
-			v.neededSettings = other.neededSettings
-			v.Findings = appendDetail(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.neededSettings)
-		}
 	}
 	if x := r.proxyModeDeviation(v.Check, id); x != nil {
 		v.Findings = appendDetail(v.Findings, "Cause", fmt.Sprintf("a known deviation of kube-proxy in %s mode, which a certificate does not accept: %s", x.ProxyMode, x.Reason))
@@ -157,8 +150,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	o = nodenames.Apply(names, o)
 	v.failedCases = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
-	v.Facts, v.neededSettings = contextDetails(context), strings.Join(triggeringSettings(id, context.Needs), ", or without ")
-	v.isMinimal = len(context.Needs) > 0
+	v.Facts = contextDetails(context)
 	v.hasScript, v.complexity = c.Transcript(id).Repeatable(), len(context.Steps)
 	for _, s := range context.Services {
 		v.complexity += 4 + len(s.Settings)
@@ -189,8 +181,11 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	default:
 		v.Facts = append(v.Facts, caseDetails(v.failedCases, len(o.Observations)-len(v.failedCases))...)
 	}
-	if v.neededSettings != "" {
-		v.Findings = appendDetail(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+v.neededSettings)
+	if needs := triggeringSettings(id, context.Needs); len(needs) > 0 {
+		v.Findings = appendDetail(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+strings.Join(needs, ", or without "))
+	}
+	if !o.Time.IsZero() {
+		v.Findings = appendDetail(v.Findings, "Time", o.Time.Format(time.RFC3339))
 	}
 	v.Findings = appendDetail(v.Findings, "Note", context.Notes...)
 	if o.SetUp {

@@ -72,7 +72,7 @@ func setAside(d *owned.Dir) error {
 		}
 	}
 	old := slices.DeleteFunc(d.Files(""), func(name string) bool {
-		return !slices.Contains(resultFiles, name) && name != "metrics.txt" && !strings.HasPrefix(name, LogsFolder+"/")
+		return !slices.Contains(resultFiles, name) && name != MetricsFile && name != "metrics.txt" && !strings.HasPrefix(name, LogsFolder+"/")
 	})
 	if len(old) > 0 {
 		if err := d.Remove(d.Files(PreviousFolder + "/")...); err != nil {

@@ -210,14 +210,14 @@ const maxScopeCIDRs = 4
 func (r *Report) describeNetworks() string {
 	cidrs := r.TestedServiceCIDRs()
 	families := familiesOf(cidrs)
-	if r.Candidate.Has(spec.DualStack) && slices.ContainsFunc(r.Profiles, func(p ProfileVerdict) bool {
-		return p.Profile == spec.FeatureDualStack && p.Requirements.Decided() > 0
-	}) {
-		families = []string{"IPv4", "IPv6"}
-	}
 	text := strings.Join(families, " and ")
 	if len(cidrs) > 0 {
 		text += " on " + pluralize(len(cidrs), "Service CIDR") + " " + shortList(cidrs, maxScopeCIDRs)
+	}
+	if len(families) < 2 && r.Candidate.Has(spec.DualStack) && slices.ContainsFunc(r.Profiles, func(p ProfileVerdict) bool {
+		return p.Profile == spec.FeatureDualStack && p.Requirements.Decided() > 0
+	}) {
+		families, text = []string{"IPv4", "IPv6"}, strings.TrimPrefix(text+", and dual-stack", ", and ")
 	}
 	// Checks can start extra API servers with an IP family that the cluster lacks, so say which family carried the traffic.
 	if own := r.trafficFamilies(); len(families) > 1 && len(own) == 1 {

@@ -47,6 +47,8 @@ type Row struct {
 	ID       spec.ID    `json:"id"`
 	Level    spec.Level `json:"level"`
 	Verdicts []string   `json:"verdicts"`
+	// Behavior is the statement of a requirement that holds in one mode of kube-proxy, and does not apply to another mode in the matrix.
+	Behavior string `json:"behavior,omitempty"`
 }
 
 // Declared is a declaration with its value in each report, or "" if the report has none.
@@ -56,10 +58,12 @@ type Declared struct {
 	Values []string        `json:"values"`
 }
 
-// Differs reports whether the reports that tested the requirement disagree.
+// Differs reports whether the reports that tested the requirement disagree, or it tells two proxy modes apart.
 func (r Row) Differs() bool {
-	return len(distinctValues(r.Verdicts, NotClaimed, "not judged", "not applicable")) > 1
+	return r.Behavior != "" || len(distinctValues(r.Verdicts, NotClaimed, "not judged", "not applicable")) > 1
 }
+
+func (r Row) behaviorSuffix() string { return strings.TrimSuffix(": "+r.Behavior, ": ") }
 
 // Differs reports whether the implementations declare different values.
 func (d Declared) Differs() bool { return len(distinctValues(d.Values, "")) > 1 }
@@ -82,6 +86,12 @@ func Compare(all []Entry) *Matrix {
 				rows[v.ID] = row
 			}
 			row.Verdicts[i] = v.Words()
+			if q := spec.Default().Get(v.ID); q != nil && v.OfOneMode() && v.Verdict == check.Conformant && slices.ContainsFunc(all, func(other Entry) bool {
+				mode := other.Report.Candidate.ProxyMode
+				return mode != "" && mode != all[i].Report.Candidate.ProxyMode && other.Report.ByID()[v.ID].Verdict == check.NotApplicable
+			}) {
+				row.Behavior = q.Statement
+			}
 		}
 		for name, value := range all[i].Report.Candidate.Declarations {
 			d := declared[name]
@@ -126,7 +136,7 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 			sign := resultSymbols[m.resultText(row, i)]
 			fmt.Fprintf(w, "  %s%s%s", colors[sign], sign, p.Reset)
 		}
-		fmt.Fprintf(w, "  %s (%s)\n", row.ID, row.Level)
+		fmt.Fprintf(w, "  %s (%s)%s\n", row.ID, row.Level, row.behaviorSuffix())
 	}
 	fmt.Fprintf(w, "%s\n%s\n", m.rowCountLine(shown), symbolLegend)
 	for _, d := range m.Declarations {
@@ -153,7 +163,7 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 		for i := range row.Verdicts {
 			cells = append(cells, m.resultText(row, i))
 		}
-		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.Level, strings.Join(cells, " | "))
+		fmt.Fprintf(w, "| `%s`%s | %s | %s |\n", row.ID, report.MarkdownText(row.behaviorSuffix()), row.Level, strings.Join(cells, " | "))
 	}
 	fmt.Fprintf(w, "\n%s.\n\n| declaration | value | implementations |\n|---|---|---|\n", m.rowCountLine(shown))
 	for _, d := range m.Declarations {

@@ -100,6 +100,9 @@ func (l *Log) SetReady(name string, ready bool) {
 func (l *Log) Ended(name, state string) {
 	if p := l.pod(name); p != nil {
 		p.state = []string{state}
+		if p.HostNetwork && len(p.Ports) > 0 { // no Service need list it, so nothing else says what it was
+			name += fmt.Sprintf(", which listened on port %d of %s,", p.Ports[0].Number, p.Node)
+		}
 	}
 	l.Did("pod " + name + " is " + state)
 }

@@ -12,7 +12,7 @@ var (
 		"report.json": JSON, "report.html": Page, "report.md": Markdown, "report.yaml": YAML, "junit_01.xml": JUnit,
 		"previous/report.json": JSON, "previous/report.html": Page, "previous/report.md": Markdown, "previous/report.yaml": YAML, "previous/junit_01.xml": JUnit,
 		"requirements.xml": JUnit, "previous/requirements.xml": JUnit, "junit_requirements.xml": JUnit,
-		"results.partial.jsonl": Partial, "junit_run.xml": JUnit, "metrics.txt": Metrics,
+		"results.partial.jsonl": Partial, "junit_run.xml": JUnit, "metrics.prom": Metrics, "metrics.txt": Metrics,
 	}
 	Site = Layout{
 		"index.html": Page, "earlier.html": Page, "site.js": Script, "site.css": Style,
