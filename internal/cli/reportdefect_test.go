@@ -18,6 +18,7 @@ func TestDefectScript(t *testing.T) {
 	}{
 		{"port-names-repeated", "api-port-names-unique", report.ExitConformant, []string{"#!/usr/bin/env bash\n", "expect status is 422"}},
 		{"update-keeps-address", "alloc-external-name-releases", report.ExitConformant, []string{"request PATCH", "retry"}},
+		{"internal-local-ignored", "proxy-internal-local-drops", report.ExitConformant, []string{"start_pod", "expect_outcomes", "any-of refused unreachable dropped reset\n"}},
 		{"watch-repeats", "api-watch-from-version", report.ExitUnknown, []string{"no sound script: the check observes a watch", "rerun: conformance run --seed 7 --fault watch-repeats --focus api-watch-from-version"}},
 	} {
 		dir := t.TempDir()
@@ -42,8 +43,8 @@ func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 		t.Errorf("got %q, want it to start with %q", got, want)
 	}
 	p, err := f.reproducerPolicy()
-	got := fmt.Sprintln(p.NamespaceLabels, p.Tolerations, p.NodeSelector, p.Image, p.PullSecret, p.Resources.Limits.Cpu())
-	if want := "map[team:net] [dedicated=test] pool=test mirror.example/busybox ci/login 500m\n"; err != nil || got != want {
+	got := fmt.Sprintln(p.NamespaceLabels, p.Tolerations, p.NodeSelector, p.PullSecret, p.Resources.Limits.Cpu())
+	if want := "map[team:net] [dedicated=test] pool=test ci/login 500m\n"; err != nil || got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }

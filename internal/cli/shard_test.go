@@ -162,7 +162,7 @@ func normalizedReport(t *testing.T, reportDir string) []byte {
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
 		for k := range c.Outcomes {
 			o := &c.Outcomes[k]
-			o.Evidence, o.Cases, o.Observations, o.Context = "", nil, nil, nil
+			o.Evidence, o.Cases, o.Observations, o.Context, o.Transcript = "", nil, nil, nil, nil
 		}
 		if f := c.Failure; f != nil {
 			f.Message, f.Cases, f.Reproduce, f.Offending, f.Transcript = "", nil, nil, nil, nil

@@ -1,11 +1,20 @@
 package reproducer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/transcript"
@@ -51,11 +60,14 @@ func trafficTranscript(spec string, probe transcript.Probe) *transcript.Transcri
 	start := func(name, node, ip string, labels map[string]string) transcript.Step {
 		return transcript.Step{Pod: &transcript.Pod{Action: transcript.Start, Name: name, Node: node, Addresses: []string{ip}, Labels: labels, Ports: []transcript.Port{{Protocol: "TCP", Number: 8080}}}}
 	}
-	probe.Pod, probe.Count, probe.Failed, probe.Allowed = "client", 3, true, []string{"web-1:8080"}
+	probe.Protocol, probe.Count, probe.Failed, probe.Allowed = cmp.Or(probe.Protocol, "TCP"), 30, true, []string{"web-1:8080"}
+	if probe.Gateway == "" {
+		probe.Pod = "client"
+	}
 	t := newTranscript("10.96.0.0/16", transcript.AnyCluster,
-		start("web-1", "a", "10.1.0.1", map[string]string{"app": "web"}), start("client", "b", "10.1.0.2", nil), start("idle", "c", "10.1.0.3", nil),
+		start("web-1", "a", "10.1.0.1", map[string]string{"app": "web"}), start("client", "b", "10.1.0.2", nil),
 		createStep("web", spec+`"selector":{"app":"web"},`, "10.96.7.7"), transcript.Step{What: "the Service is created", Probes: []transcript.Probe{probe}})
-	t.Nodes = []transcript.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}}
+	t.Nodes, t.ExternalClient = []transcript.Node{{Name: "a", Addresses: []string{"240.0.0.1"}}, {Name: "b"}}, []string{"240.0.0.9"}
 	return t
 }
 
@@ -87,9 +99,16 @@ func TestScripts(t *testing.T) {
 			newTranscript("10.96.0.0/27", transcript.EmptyRanges, createStepsForAddresses(20, 21, 3, 22, 23)...), "expected an address in the upper band\nobserved 10.96.0.3",
 			[]string{"need_no_other_services", "for i in {1..5}; do", "expect_between .spec.clusterIP 10.96.0.17 10.96.0.30 || bug"}, nil,
 		},
-		"traffic needs only the pods that matter": {
+		"a pod sends to the cluster IP": {
 			trafficTranscript("", transcript.Probe{To: "10.96.7.7:80"}), "",
-			[]string{"need_nodes node1 node2\n", `start_pod web-1 "$node1"`, `expect_connections 30 client "$ip1" 80 3 any-of web-1:8080`, "need_pod_network"}, []string{"idle"},
+			[]string{"need_nodes node1 node2\n", `start_pod web-1 "$node1"`, "client_in_pod client IPv4", `expect_outcomes 30 30 "TCP $ip1 80" any-of web-1:8080`}, []string{"10.96."},
+		},
+		"the placeholders of a bundle become the addresses of the node and the external client": {
+			trafficTranscript(`"loadBalancerSourceRanges":["240.0.0.9/32"],`, transcript.Probe{Gateway: "a", To: "240.0.0.1:30001", Protocol: "UDP", Unconnected: true}), "",
+			[]string{`client_outside "$node1" IPv4`, "ip2=$client_address", `"UDP $ip1 30001 unconnected"`}, []string{"240.0."},
+		},
+		"a client returns before its session expires": {
+			trafficTranscript("", transcript.Probe{To: "10.96.7.7:80", Spread: transcript.SessionLasts, Timeout: 10}), "", []string{`expect_session lasts 2 "TCP $ip1 80 idle=7 within=9"`}, nil,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -98,7 +117,7 @@ func TestScripts(t *testing.T) {
 				t.Fatal(err)
 			}
 			script := string(p.script(""))
-			main, _, _ := strings.Cut(script, "\n}\n")
+			main, _, _ := strings.Cut(script, "\n# The rest is the same")
 			for _, text := range c.has {
 				if !strings.Contains(main, text) {
 					t.Errorf("there is no %q in\n%s", text, main)
@@ -124,14 +143,14 @@ func TestScriptsFollowThePolicyOfTheRun(t *testing.T) {
 			NamespaceLabels: map[string]string{testobjects.PodSecurityLabel: "restricted"}, NamespaceAnnotations: map[string]string{"owner": "it's $HOME"},
 			ObjectLabels: map[string]string{"app": "required", "team": "net"},
 		},
-		NodeSelector: "pool in (a, b)", Tolerations: []string{"a=b", "c:NoExecute"}, Image: "mirror.example/busybox",
+		NodeSelector: "pool in (a, b)", Tolerations: []string{"a=b", "c:NoExecute"}, PullSecret: "ci/login",
 	}
 	script := string(p.script(""))
 	for _, text := range []string{
 		`NAMESPACE_ANNOTATIONS=${NAMESPACE_ANNOTATIONS-'{"owner":"it'\''s $HOME"}'}`,
 		`create_namespace "$ns" '{"pod-security.kubernetes.io/enforce":"restricted"}' "$NAMESPACE_ANNOTATIONS"`,
 		`NODE_SELECTOR=${NODE_SELECTOR-'pool in (a, b)'} TOLERATIONS=${TOLERATIONS-'a=b c:NoExecute'}`,
-		`start_pod web-1 "$node1" '{"app":"web","team":"net"}'`, "# To pull as the run did, set IMAGE=mirror.example/busybox\n",
+		`start_pod web-1 "$node1" '{"app":"web","team":"net"}'`, "# To pull as the run did, set PULL_SECRET=ci/login\n",
 		"\nrestrict_pods() {", "\nis_tolerated() {", "\npod_tolerations() {", "\ncopy_pull_secret() {",
 	} {
 		if !strings.Contains(script, text) {
@@ -146,6 +165,8 @@ func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 	concurrent.Concurrent = true
 	foreign := requestStep("DELETE", "/api/v1/namespaces/kube-system", "", 200, "{}")
 	injected := requestStep("GET", "/version HTTP/1.0\r\n\r\nDELETE /", "", 200, "{}")
+	podPatch := trafficTranscript("", transcript.Probe{To: "10.96.7.7:80"})
+	podPatch.Steps[2] = requestStep("PATCH", "/api/v1/namespaces/"+testNamespace+"/pods/client", `{"spec":{"containers":[{"image":"other"}]}}`, 200, `{"spec":{"clusterIP":"10.96.7.7"}}`)
 	for reason, recording := range map[string]*transcript.Transcript{
 		"no transcript":     nil,
 		"restarts":          {Obstacle: "the check restarts the API server"},
@@ -154,7 +175,8 @@ func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 		"statistics":        newTranscript("10.96.0.0/24", "", createStepsForAddresses(20, 21, 22)...),
 		"may not":           newTranscript("10.96.0.0/16", "", foreign, expectRejection(createStep("a", `"type":"Odd",`, "10.96.7.7"))),
 		"malformed":         newTranscript("10.96.0.0/16", "", injected),
-		"session affinity":  trafficTranscript(`"sessionAffinity":"ClientIP",`, transcript.Probe{To: "10.96.7.7:80", Answered: true}),
+		"is malformed":      trafficTranscript("", transcript.Probe{To: "10.96.7.7:80", Path: "/$(id)"}),
+		"PATCH":             podPatch,
 		"only this cluster": trafficTranscript("", transcript.Probe{To: "192.0.2.1:80"}),
 	} {
 		_, err := planFor(t.Context(), recording, "the addresses are in ascending order", "")
@@ -171,7 +193,7 @@ func TestTheTimesOfTwoObjectsAreNotCompared(t *testing.T) {
 		steps[i].Response.Body = strings.Replace(steps[i].Response.Body, `{"name"`, fmt.Sprintf(`{"creationTimestamp":"2026-01-01T00:00:0%dZ","name"`, i), 1)
 	}
 	if p, err := planFor(t.Context(), newTranscript("10.96.0.0/24", "", steps...), "expected that they are random\nobserved that this was false", ""); err == nil {
-		t.Errorf("got a script:\n%s", p.mainBody())
+		t.Errorf("got a script:\n%s", p.mainFunctions())
 	}
 }
 
@@ -198,22 +220,26 @@ func FuzzTextStaysText(f *testing.F) {
 	})
 }
 
-// TestTheShellJudges tests the shell functions of library.sh that need no cluster.
+// TestTheShellJudges tests the shell functions that need no cluster.
 func TestTheShellJudges(t *testing.T) {
 	functions, _, _ := strings.Cut(shellLibrary, "\nset -uf\n")
+	functions += trafficLibrary
 	for command, want := range map[string]bool{
 		`body='"clusterIP":"10.96.0.100"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:      true,
 		`body='"clusterIP":"10.96.0.2"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:        false,
 		`body='"clusterIP":"fd00::1:0:a"'; expect_between .spec.clusterIP fd00::101 fd00::f:0:0`:       true,
 		`body='"clusterIP":"fd00::ff"'; expect_between .spec.clusterIP fd00::101 fd00::f:0:0`:          false,
 		`body=; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:                                 false,
-		`outcomes_allowed 10.0.0.1 any-of a:80 <<<$'a:80 10.0.0.2\ndropped'`:                           false,
-		`outcomes_allowed 10.0.0.1 any-of a:80:preserved <<<'a:80 [::ffff:10.0.0.1]'`:                  true,
-		`outcomes_allowed 10.0.0.1 any-of a:80:preserved <<<'a:80 10.0.0.2'`:                           false,
-		`outcomes_allowed 10.0.0.1 each-of a:80 b:80 <<<$'a:80 x\na:80 x'`:                             false,
-		`outcomes_allowed 10.0.0.1 each-of a:80 b:80 <<<$'a:80 x\nb:80 x'`:                             true,
-		`outcomes_allowed 10.0.0.1 one-of any-pod <<<$'a:80 x\nb:80 x'`:                                false,
-		`outcomes_allowed 10.0.0.1 one-of any-pod <<<$'b:80 x\nb:80 x'`:                                true,
+		`client_address=10.0.0.1 outcomes=$'a:80 10.0.0.2\ndropped'; outcomes_allowed any-of a:80`:     false,
+		`client_address=10.0.0.1 outcomes='a:80 10.0.0.1'; outcomes_allowed any-of a:80:preserved`:     true,
+		`client_address=10.0.0.1 outcomes='a:80 10.0.0.2'; outcomes_allowed any-of a:80:preserved`:     false,
+		`client_address=10.0.0.1 outcomes=$'a:80 x\na:80 x'; outcomes_allowed each-of a:80 b:80`:       false,
+		`client_address=10.0.0.1 outcomes=$'a:80 x\nb:80 x'; outcomes_allowed each-of a:80 b:80`:       true,
+		`client_address=10.0.0.1 outcomes=$'a:80 x\nb:80 x'; outcomes_allowed one-of a:80 b:80`:        false,
+		`client_address=10.0.0.1 outcomes=$'b:80 x\nb:80 x'; outcomes_allowed one-of a:80 b:80`:        true,
+		`usable='a:x b:y c:y'; assign_nodes ' ' n1:z1 n2:z1 n3:z2 && [ $n1$n2$n3$z1 = bcay ]`:          true,
+		`usable='a:x b:y c:z'; assign_nodes ' ' n1:z1 n2:z1`:                                           false,
+		`usable='a: b:'; assign_nodes ' ' n1 n2 && [ $n1$n2 = ab ]`:                                    true,
 		`kubectl() { echo a=b:PreferNoSchedule; }; TOLERATIONS=; is_tolerated n`:                       true,
 		`kubectl() { echo a=b:NoSchedule; }; TOLERATIONS='a=c a:NoExecute'; is_tolerated n`:            false,
 		`kubectl() { echo a=b:NoSchedule c=:NoExecute; }; TOLERATIONS='a=b'; is_tolerated n`:           false,
@@ -222,5 +248,44 @@ func TestTheShellJudges(t *testing.T) {
 		if got := runBash(t, "-c", "export LC_ALL=C\n"+functions+"\n"+command+" && echo true || echo false"); got != fmt.Sprintln(want) {
 			t.Errorf("%s: %s", command, got)
 		}
+	}
+}
+
+// TestTheAgentNamesEachOutcome runs the client against the backend, on loopback.
+func TestTheAgentNamesEachOutcome(t *testing.T) {
+	_, err := exec.LookPath("python3")
+	prerequisite.Require(t, err)
+	health := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
+	defer health.Close()
+	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	closed := httptest.NewServer(nil)
+	closed.Close()
+	port := func(a net.Addr) uint16 { return netip.MustParseAddrPort(a.String()).Port() }
+	free := port(closed.Listener.Addr())
+	send := func(requests string) string {
+		client := exec.CommandContext(t.Context(), "python3", "-c", agentProgram)
+		client.Stdin = strings.NewReader(strings.ReplaceAll(requests, ";", " timeout=1\n"))
+		output, _ := client.CombinedOutput()
+		return strings.Join(strings.Fields(string(output)), " ")
+	}
+	got := send(fmt.Sprintf("1 TCP 127.0.0.1 %d;1 UDP 127.0.0.1 %[1]d;1 TCP 127.0.0.1 %d path=/healthz;5 UDP 127.0.0.1 %d;", free, port(health.Listener.Addr()), port(silent.LocalAddr())))
+	if want := "ready refused end refused end http-503 end dropped dropped end"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	ready := filepath.Join(t.TempDir(), "serving")
+	program := strings.NewReplacer("/tmp/serving", ready, `bind(("", `, `bind(("127.0.0.1", `, "in PKTINFO:", "in [socket.AF_INET]:").Replace(agentProgram)
+	backend := exec.CommandContext(t.Context(), "python3", "-c", program, "serve", "web", fmt.Sprint("TCP:", free), fmt.Sprint("UDP:", free))
+	if err := backend.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = backend.Wait() }) // the context has killed it
+	gomega.NewWithT(t).Eventually(ready, time.Minute).Should(gomega.BeAnExistingFile())
+	got = send(fmt.Sprintf("2 TCP 127.0.0.1 %d connection=kept;1 UDP 127.0.0.1 %[1]d unconnected;", free))
+	if want := fmt.Sprintf("ready web:%d 127.0.0.1 web:%[1]d 127.0.0.1 end web:%[1]d 127.0.0.1 end", free); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/scratch"
@@ -39,7 +39,7 @@ func (s *Selection) runOnFailure(ctx context.Context, check, namespace string, a
 	redact.SecretsIn(s.OnFailure)
 	cmd := exec.CommandContext(ctx, "sh", "-c", s.OnFailure)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "CONFORMANCE_SIGN_") }) // keep the signing key's password private
-	cmd.Env = append(cmd.Env, "KUBECONFIG="+kubeconfig, "CONFORMANCE_FAILED_CHECK="+spec.DefaultCheckNames().ID(check), "CONFORMANCE_FAILED_NAMESPACE="+namespace)
+	cmd.Env = append(cmd.Env, "KUBECONFIG="+kubeconfig, "CONFORMANCE_FAILED_CHECK="+checkid.Of(check), "CONFORMANCE_FAILED_NAMESPACE="+namespace)
 	processgroup.Own(cmd)
 	cmd.Cancel, cmd.WaitDelay = func() error { return processgroup.Kill(cmd.Process) }, time.Second
 	output, err := cmd.CombinedOutput()
