@@ -21,9 +21,11 @@ func protocolOrTCP(p corev1.ServicePort) corev1.Protocol {
 	return cmp.Or(p.Protocol, corev1.ProtocolTCP)
 }
 
+// hasValidPorts also requires names if there are several ports (validateServicePort in pkg/apis/core/validation/validation.go). An apply that omits
+// a port can leave it without one: the port stays while another manager owns it, but loses the fields that only the applier owned.
 func hasValidPorts(ports []corev1.ServicePort) bool {
 	for i, p := range ports {
-		if slices.ContainsFunc(ports[:i], func(q corev1.ServicePort) bool {
+		if p.Name == "" && len(ports) > 1 || slices.ContainsFunc(ports[:i], func(q corev1.ServicePort) bool {
 			return p.Name == q.Name || p.Port == q.Port && protocolOrTCP(p) == protocolOrTCP(q)
 		}) {
 			return false

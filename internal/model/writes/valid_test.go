@@ -24,6 +24,8 @@ ports: [{name: a, port: 80, nodePort: 30001}, {name: b, port: 81, nodePort: 3000
 		`{"type":"ClusterIP","ports":[{"name":"a","port":80,"nodePort":30003}]}`:        false,
 		`{"ports":[{"name":"a","port":80},{"name":"a","port":81}]}`:                     false,
 		`{"ports":[{"name":"a","port":80,"nodePort":30009}]}`:                           false,
+		`{"ports":[{"port":80},{"name":"b","port":81}]}`:                                false,
+		`{"ports":[{"port":80}]}`:                                                       true,
 		`{"healthCheckNodePort":30010}`:                                                 false,
 		`{"clusterIPs":["10.0.0.1"]}`:                                                   false,
 		`{"clusterIP":"10.0.0.2"}`:                                                      false,
