@@ -19,9 +19,6 @@ import (
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-// admission returns the known effects of the cluster's admission control, or nil if it has none.
-func admission() *candidate.Admission { return setup.admission }
-
 // servicePerFeature returns Services for probing admission control: first a basic Service, and then one for each of several optional features.
 func servicePerFeature() []serviceWithFeature {
 	return []serviceWithFeature{
@@ -153,12 +150,4 @@ func sortedUnion(a, b []string) []string {
 func refusedByAdmission(a Response) bool {
 	return a.Code == http.StatusForbidden && a.Status != nil && a.Status.Reason == metav1.StatusReasonForbidden &&
 		strings.Contains(a.message(), "is forbidden: ") && !strings.Contains(a.message(), `is forbidden: User "`)
-}
-
-// refusedFeature returns the message with which admission control rejects a feature, or "" if it is allowed.
-func refusedFeature(feature string) string {
-	if a := admission(); a != nil {
-		return a.Refused[feature]
-	}
-	return ""
 }

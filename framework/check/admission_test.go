@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // admissionStub is a candidate whose API server passes each Service to the admit callback, which may modify or reject it.
@@ -132,16 +133,16 @@ func TestWhatAdmissionRefusesIsFoundAndRightsThatAreMissingAreNot(t *testing.T) 
 }
 
 func TestARefusedFeatureIsNotClaimed(t *testing.T) {
-	setup.admission = &candidate.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
-	defer func() { setup.admission = nil }()
+	harness.Active.Admission = &candidate.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
+	defer func() { harness.Active.Admission = nil }()
 	if isClaimed(spec.FeatureExternalIPs) || !isClaimed(spec.FeatureNodePort) {
 		t.Error("what is refused counts as claimed, or what is not does not")
 	}
 	d := Declaration{Requirements: []spec.ID{spec.ProxyExternalIPReachable}}
-	if _, why := setup.inapplicable(&candidate.Description{}, &d); !strings.Contains(why, "no external IPs here") {
+	if _, why := harness.Active.Inapplicable(&candidate.Description{}, &d); !strings.Contains(why, "no external IPs here") {
 		t.Errorf("its checks: %q", why)
 	}
-	if _, why := setup.inapplicable(&candidate.Description{}, &Declaration{Requirements: []spec.ID{spec.ProxyClusterIPReachable}}); why != "" {
+	if _, why := harness.Active.Inapplicable(&candidate.Description{}, &Declaration{Requirements: []spec.ID{spec.ProxyClusterIPReachable}}); why != "" {
 		t.Errorf("others: %q", why)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // Another starts a second API server on the same storage (capability several-api-servers), with the given Kubernetes
@@ -22,7 +23,7 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	}
 	Must(err)
 	ginkgo.DeferCleanup(disconnect, access)
-	what := setup.Candidate.Describe()
+	what := harness.Active.Candidate.Describe()
 	other, err := newControlPlane(&secondServerLease{cp.lease, access}, current.declared, "another", &what)
 	Must(err)
 	other.spaces = []string{cp.Namespace()}

@@ -16,36 +16,20 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Claiming limits the check to implementations that claim these features, in addition to the features of its requirements.
 func Claiming(features ...string) Option {
-	return func(d *Declaration) { d.claiming = append(d.claiming, features...) }
+	return func(d *Declaration) { d.Claiming = append(d.Claiming, features...) }
 }
 
 // isClaimed reports whether the running check may rely on a feature. The feature must be claimed and pass admission control (see usable).
 // In a traffic check, the proxy must also not ignore it.
 func isClaimed(feature string) bool {
-	return usable(feature) && (current == nil || !current.declared.Traffic || !slices.Contains(setup.ignored, feature))
+	return harness.Usable(feature) && (current == nil || !current.declared.Traffic || !slices.Contains(harness.Active.Unserved, feature))
 }
-
-// usable reports whether the implementation claims the feature and admission control allows it. The proxy may still ignore the feature.
-func usable(feature string) bool { return refusedFeature(feature) == "" && setup.claims(feature) }
-
-func (s *Setup) claim() *verdict.Claim {
-	return &verdict.Claim{Profiles: placeholderIfEmpty(s.Profiles), Features: placeholderIfEmpty(s.Features), Unserved: s.ignored}
-}
-
-// placeholderIfEmpty turns an empty non-nil list into ["nothing"]. An empty list means "none" in a Setup, but would mean "all" in a verdict.Claim.
-func placeholderIfEmpty[T ~string](list []T) []T {
-	if list != nil && len(list) == 0 {
-		return []T{"nothing"}
-	}
-	return list
-}
-
-func (s *Setup) claims(feature string) bool { return s.claim().Allows(feature, spec.Default()) }
 
 // Claims reports whether the implementation supports an optional feature that the check uses but does not test. If so, the report records the use.
 func (cp *ControlPlane) Claims(feature string) bool {
@@ -59,17 +43,14 @@ func (cp *ControlPlane) Claims(feature string) bool {
 // MayUse reports whether a Service with these options uses only claimed features. Table-driven checks use it to skip entries,
 // because a request with an unclaimed feature would end the whole check as not applicable.
 func (cp *ControlPlane) MayUse(options ...ServiceOption) bool {
-	return !slices.ContainsFunc(featuresOf("", encode(Service("trial", options...)), nil), func(f string) bool { return !usable(f) })
+	return !slices.ContainsFunc(featuresOf("", encode(Service("trial", options...)), nil), func(f string) bool { return !harness.Usable(f) })
 }
-
-// ClaimsByName reports whether the implementation explicitly lists profile p (a named set of requirements) among those it supports.
-func ClaimsByName(p spec.Profile) bool { return slices.Contains(setup.Profiles, p) }
 
 var featureUsesLock sync.Mutex
 
 // noteFeatureUse adds an optional feature to the result's Uses, unless the running check tests that feature.
 func noteFeatureUse(feature string) {
-	if current == nil || testsFeature(current.declared, feature) {
+	if current == nil || harness.TestsFeature(current.declared, feature) {
 		return
 	}
 	featureUsesLock.Lock()
@@ -80,16 +61,12 @@ func noteFeatureUse(feature string) {
 	}
 }
 
-func testsFeature(d *Declaration, feature string) bool {
-	return d != nil && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
-}
-
 // needClaimed ends the check as not applicable if it is about to use a feature that the implementation does not claim to support.
 func needClaimed(features []string) {
 	ginkgo.GinkgoHelper()
 	for _, f := range features {
 		// A LoadBalancer Service is allowed even if the proxy ignores load balancers, because healthCheckNodePort needs that Service type.
-		if !isClaimed(f) && (f != spec.FeatureLoadBalancer || !usable(f)) {
+		if !isClaimed(f) && (f != spec.FeatureLoadBalancer || !harness.Usable(f)) {
 			skip(verdict.UsesUnclaimed, unclaimedReason(f))
 		}
 		noteFeatureUse(f)
@@ -98,10 +75,10 @@ func needClaimed(features []string) {
 
 func unclaimedReason(features ...string) string {
 	for _, f := range features {
-		if why := refusedFeature(f); why != "" {
+		if why := harness.RefusedFeature(f); why != "" {
 			return fmt.Sprintf("it uses %s, which admission control rejects: %s", f, why)
 		}
-		if slices.Contains(setup.ignored, f) {
+		if slices.Contains(harness.Active.Unserved, f) {
 			return fmt.Sprintf("it uses %s, which the proxy does not serve", f)
 		}
 	}
@@ -173,7 +150,7 @@ func isLetter(b byte) bool { return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z'
 func (n *Network) withoutUnclaimedFeatures(svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	n.noteFeatureAddresses(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
-	if setup.Features == nil && setup.Profiles == nil && admission() == nil {
+	if harness.Active.Features == nil && harness.Active.Profiles == nil && harness.Admission() == nil {
 		return svc
 	}
 	svc = svc.DeepCopy()
@@ -181,7 +158,7 @@ func (n *Network) withoutUnclaimedFeatures(svc *corev1.Service) *corev1.Service 
 	if len(svc.Spec.ExternalIPs) > 0 && !isClaimed(spec.FeatureExternalIPs) {
 		svc.Spec.ExternalIPs, lost = nil, append(lost, spec.FeatureExternalIPs)
 	}
-	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !usable(spec.FeatureLoadBalancer) {
+	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !harness.Usable(spec.FeatureLoadBalancer) {
 		svc.Spec.Type, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = corev1.ServiceTypeNodePort, nil, nil
 		lost = append(lost, spec.FeatureLoadBalancer)
 	}
@@ -263,7 +240,7 @@ func (n *Network) featureSetsOfFailedCases(cases []Case, outcomes [][]candidate.
 		}
 		used := n.featuresOfCase(&cases[i])
 		if current != nil {
-			used = append(used, current.declared.claiming...)
+			used = append(used, current.declared.Claiming...)
 			used = append(used, slices.DeleteFunc(slices.Clone(current.result.Uses), isPathFeature)...)
 		}
 		slices.Sort(used)
@@ -329,7 +306,7 @@ func (n *Network) declaresHairpinFor(a netip.Addr) bool {
 // does not serve such clients or the cluster forbids them. The result is then a client pod on the same node, which the check may already be using.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
-	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) && !hostAccessIsMissing() {
+	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !harness.Admission().Restricts(candidate.NoHostNetwork) && !hostAccessIsMissing() {
 		return client
 	}
 	n.mu.Lock()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 func TestFeaturesOfRequests(t *testing.T) {
@@ -37,9 +38,9 @@ func TestFeaturesOfRequests(t *testing.T) {
 // networkClaiming returns a Network whose implementation claims only these features until the test ends.
 func networkClaiming(t *testing.T, declarations map[spec.Declarable]string, features ...string) *Network {
 	t.Helper()
-	before := setup.Features
-	t.Cleanup(func() { setup.Features = before })
-	setup.Features = append([]string{}, features...)
+	before := harness.Active.Features
+	t.Cleanup(func() { harness.Active.Features = before })
+	harness.Active.Features = append([]string{}, features...)
 	node := candidate.Node{Name: "node-1", Addresses: []netip.Addr{netip.MustParseAddr("172.30.1.1")}}
 	return &Network{
 		ControlPlane: &ControlPlane{lease: leaseWithNodePorts{}}, plane: planeWithNodes{nodes: []candidate.Node{node}}, description: candidate.Description{Declarations: declarations},

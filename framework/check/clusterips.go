@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // FreeClusterIPs returns n free addresses of the given family, which the check may request, release and request again. They come
@@ -30,7 +31,7 @@ func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFami
 		// Also skip an address that has an IPAddress object but no Service: it is reserved or has leaked.
 		if _, given := cp.givenIPs.LoadOrStore(own[i], true); !given && !used[own[i]] && cp.AddressObject(ctx, own[i].String()) == "" {
 			free = append(free, own[i])
-			setup.givenIPs.Store(own[i], true)
+			harness.Learned().GivenIPs.Store(own[i], true)
 		}
 	}
 	return free
@@ -46,7 +47,7 @@ func (cp *ControlPlane) workerClusterIPs(cidr netip.Prefix) []netip.Addr {
 	var fresh, reused []netip.Addr
 	for _, offset := range cp.workerPortsIn(spec.PortRange{First: 2, Last: b.Offset - 1}) {
 		addr := AddressPlus(b.Network, big.NewInt(int64(offset)))
-		if _, given := setup.givenIPs.Load(addr); given {
+		if _, given := harness.Learned().GivenIPs.Load(addr); given {
 			reused = append(reused, addr)
 		} else if offset != 10 {
 			fresh = append(fresh, addr)

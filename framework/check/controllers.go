@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -32,7 +33,7 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 				cases[i].Waited = bound.Seconds()
 			}
 			noteCases(cases...)
-			ginkgo.Fail(strings.Replace(unmet, "within "+patiently(time.Nanosecond).String(), "within "+bound.String(), 1))
+			ginkgo.Fail(strings.Replace(unmet, "within "+harness.Patiently(time.Nanosecond).String(), "within "+bound.String(), 1))
 		}
 		return
 	}
@@ -53,7 +54,7 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 	name := n.Name("pace")
 	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.Node(0), Labels: map[string]string{"app": name}})
-	r := (&wait.Wait{Limit: bound, Interval: patiently(pollInterval)}).Until(clock, func(bool) bool {
+	r := (&wait.Wait{Limit: bound, Interval: harness.Patiently(pollInterval)}).Until(clock, func(bool) bool {
 		found, err := n.Client().DiscoveryV1().EndpointSlices(n.Namespace()).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name})
 		Must(err)
 		return listsPodAsReady(found.Items, pod)

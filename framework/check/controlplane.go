@@ -28,6 +28,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
@@ -78,14 +79,14 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	config.WarningHandler = rest.NoWarnings{}
 	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return reads{t} })
 	cp := &ControlPlane{
-		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, traffic: d.Traffic,
+		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.Exclusive, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(checkid.Of(d.Name) + cidr),
 		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
 	}
 	cp.invariants = newInvariants(cp, what)
-	cp.others = newForeignMetadata(admission(), cp.owns)
-	cp.others.mayFill = d.exclusive
-	if access := lease.Access(); access.Kubeconfig != "" || access.TokenFile != "" || !admission().Nothing() { // a real cluster
+	cp.others = newForeignMetadata(harness.Admission(), cp.owns)
+	cp.others.mayFill = d.Exclusive
+	if access := lease.Access(); access.Kubeconfig != "" || access.TokenFile != "" || !harness.Admission().Nothing() { // a real cluster
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper {
 			return otherWriters{exposureTransport{&cp.exposure, t}, cp.others}
 		})
@@ -93,7 +94,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	if !d.Traffic {
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return changeWatcher{t} })
 	}
-	if guarded(what) {
+	if harness.Guarded(what) {
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return cp.guard(t, what.Disposable) })
 	}
 	config.Wrap(cp.recording)
@@ -158,24 +159,24 @@ func (cp *ControlPlane) NodePorts() (first, last int) { return cp.lease.NodePort
 
 // Has reports whether the candidate offers a capability, for checks that demand more where they can.
 func (cp *ControlPlane) Has(c spec.Capability) bool {
-	what := setup.Candidate.Describe()
+	what := harness.Active.Candidate.Describe()
 	return what.Has(c)
 }
 
 // Simulated reports whether waiting takes no real time.
-func (cp *ControlPlane) Simulated() bool { return onVirtualClock() }
+func (cp *ControlPlane) Simulated() bool { return harness.OnVirtualClock() }
 
 // KnownVersion is like OfVersion, but returns false if the version cannot be read.
 func (cp *ControlPlane) KnownVersion(constraint string) bool {
-	return hasVersion(new(setup.Candidate.Describe()), constraint)
+	return harness.HasVersion(new(harness.Active.Candidate.Describe()), constraint)
 }
 
 // OfVersion reports whether the candidate is of a version that the constraint admits (spec.ParseVersions), for what is different there.
 // If the version cannot be read, the rest of the check is not tested.
 func (cp *ControlPlane) OfVersion(constraint string) bool {
-	what := setup.Candidate.Describe()
+	what := harness.Active.Candidate.Describe()
 	if spec.UnreadableVersion(what.Version) {
-		LeaveUnjudged(byKnownVersion, versionUnknown)
+		LeaveUnjudged(harness.ByKnownVersion, harness.VersionUnknown)
 	}
 	admits, err := spec.ParseVersions(constraint)
 	return err == nil && admits(what.Version)
@@ -234,20 +235,20 @@ var namespaceSerial atomic.Int64
 const namespacePrefix = "conformance-"
 
 func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
-	name := fmt.Sprintf(namespacePrefix+"%s-%d-%d", setup.RunID, ginkgo.GinkgoParallelProcess(), namespaceSerial.Add(1))
-	if setup.Again != nil { // that of the first attempt may not be gone yet
+	name := fmt.Sprintf(namespacePrefix+"%s-%d-%d", harness.Active.RunID, ginkgo.GinkgoParallelProcess(), namespaceSerial.Add(1))
+	if harness.Active.Again != nil { // that of the first attempt may not be gone yet
 		name += "-again"
 	}
-	if setup.Round > 0 {
-		name += "-" + strconv.Itoa(setup.Round)
+	if harness.Active.Round > 0 {
+		name += "-" + strconv.Itoa(harness.Active.Round)
 	}
 	cp.mu.Lock()
 	cp.spaces = append(cp.spaces, name) // before it exists: whatever becomes of the request, clean looks for it
 	cp.mu.Unlock()
 	// An interruption must not cut the request off: the server could carry it out after clean has been here.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patiently(insist.Timeout))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), harness.Patiently(insist.Timeout))
 	defer cancel()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{testobjects.RunLabel: setup.RunID}}}
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{testobjects.RunLabel: harness.Active.RunID}}}
 	ns.Annotations = map[string]string{testobjects.CheckAnnotation: cp.check}
 	if cp.traffic { // some backends use the host network
 		ns.Labels[testobjects.PodSecurityLabel] = "privileged"
@@ -411,7 +412,7 @@ const retryPause = 200 * time.Millisecond
 // AddedAnnotationBytes is the size of the annotations that admission control adds to a new Service.
 func (cp *ControlPlane) AddedAnnotationBytes(ctx context.Context) int {
 	ginkgo.GinkgoHelper()
-	if a := admission(); a != nil && len(a.Annotations) > 0 {
+	if a := harness.Admission(); a != nil && len(a.Annotations) > 0 {
 		cp.Arrange(ctx, Service(cp.Name("trial")))
 	}
 	return int(cp.others.annotationBytes.Load())

@@ -7,6 +7,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -71,9 +72,9 @@ func Converge(ctx context.Context, what string, within time.Duration, assertions
 // controllers. Reads from the API server are consistent, so one successful poll is enough.
 func converge(ctx context.Context, what string, within time.Duration, n *Network, assertions func(g gomega.Gomega)) (unmet string, cases []verdict.Case) {
 	ginkgo.GinkgoHelper()
-	limit := Bounded(patiently(within))
-	w := wait.Wait{Limit: limit, Interval: patiently(pollInterval), MaxPause: 5 * patiently(pollInterval)}
-	if onVirtualClock() {
+	limit := Bounded(harness.Patiently(within))
+	w := wait.Wait{Limit: limit, Interval: harness.Patiently(pollInterval), MaxPause: 5 * harness.Patiently(pollInterval)}
+	if harness.OnVirtualClock() {
 		w = wait.Wait{Limit: min(limit, simulatedConvergeLimit), Interval: 100 * time.Microsecond, MaxPause: 3 * time.Millisecond}
 	}
 	var last *failedAssertion
@@ -91,7 +92,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
 		}
 		// A virtual clock may advance only when polled, and a busy machine polls less often. So wait until half the usual number of polls is done.
-		if onVirtualClock() && !controllers && samples < int(w.Limit/(2*w.MaxPause)) {
+		if harness.OnVirtualClock() && !controllers && samples < int(w.Limit/(2*w.MaxPause)) {
 			return w.Interval
 		}
 		if n != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 )
 
@@ -43,10 +44,10 @@ func (t exposureTransport) RoundTrip(request *http.Request) (*http.Response, err
 // disturbance describes any outside interference with the check, such as an API server outage or a deleted namespace, or returns "".
 func (cp *ControlPlane) disturbance(use contract.Use) string {
 	lease, ok := cp.lease.(contract.Disturbable)
-	if !ok || ended() {
+	if !ok || harness.Ended() {
 		return ""
 	}
-	ctx, end := endingWithRun(context.Background())
+	ctx, end := harness.EndingWithRun(context.Background())
 	defer end()
 	evidence, _ := lease.Disturbance(ctx, use) // on an error, assume no interference, so the check's result stands
 	return evidence
@@ -85,7 +86,7 @@ func (cp *ControlPlane) noteDisturbance() {
 
 // isUndisturbed reports whether nothing has interfered with the check so far, so that a failure it has just observed is real.
 func (r *running) isUndisturbed() bool {
-	if r.cp == nil || ended() || r.cp.others.stuckDeletionMessage.Load() != nil {
+	if r.cp == nil || harness.Ended() || r.cp.others.stuckDeletionMessage.Load() != nil {
 		return false
 	}
 	if l, ok := r.cp.lease.(contract.Living); ok && l.Alive(r.ctx) != nil {
@@ -122,9 +123,9 @@ func (c candidateWithFewerNodes) Describe() candidate.Description {
 
 // limitNodes hides the capabilities that need more nodes than plane has, until the check ends. It returns the reduced description.
 func limitNodes(plane candidate.DataPlane) candidate.Description {
-	if whole, n := setup.Candidate, len(plane.Nodes()); n < 3 {
-		setup.Candidate = candidateWithFewerNodes{whole, n}
-		ginkgo.DeferCleanup(func() { setup.Candidate = whole })
+	if whole, n := harness.Active.Candidate, len(plane.Nodes()); n < 3 {
+		harness.Active.Candidate = candidateWithFewerNodes{whole, n}
+		ginkgo.DeferCleanup(func() { harness.Active.Candidate = whole })
 	}
-	return setup.Candidate.Describe()
+	return harness.Active.Candidate.Describe()
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"golang.org/x/net/http2"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // failIfAlwaysDropped fails the check's first requirement if the server drops a write on every retry, but responds to a different, harmless write
@@ -20,7 +22,7 @@ func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, requ
 	dropped := func(err error) bool {
 		// A closed connection may mean that the request crashed the server, so do not resend it on a cluster with real workloads.
 		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
-		return current != nil && ctx.Err() == nil && (errors.As(err, new(http2.StreamError)) || closed && !inUse(new(setup.Candidate.Describe())))
+		return current != nil && ctx.Err() == nil && (errors.As(err, new(http2.StreamError)) || closed && !harness.InUse(new(harness.Active.Candidate.Describe())))
 	}
 	// The control write is an invalid ExternalName Service, so the server allocates and stores nothing.
 	control := Service("control", OfType(corev1.ServiceTypeExternalName))

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result"
@@ -128,7 +129,7 @@ func (cp *ControlPlane) duplicateBehind(id spec.ID, cases []verdict.Case) (f Fin
 			f.Context = &verdict.Context{Notes: []string{fmt.Sprintf("traffic to it went wrong too, which is not counted against %s", id)}}
 		}
 	}
-	return f, found && setup.unclaimed(f.Requirement) == ""
+	return f, found && harness.Active.Unclaimed(f.Requirement) == ""
 }
 
 // blameDuplicates reports the duplicate allocation in place of each traffic failure that it explains, and returns how the check then ended.

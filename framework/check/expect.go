@@ -63,10 +63,6 @@ func (c *Case) probe() candidate.Probe {
 	return p
 }
 
-// ConvergenceBound is how long a data plane may take to apply a change. An idle machine needs a fraction of a second;
-// the margin keeps a loaded machine from failing a check.
-const ConvergenceBound = 30 * time.Second
-
 // Expect asserts that all cases hold together within ConvergenceBound, and still hold when they are sent again. The parameter what names
 // the change, such as "the Service is created", and labels the recorded convergence time. Expect returns the outcomes of the
 // last poll. On failure, the check ends, and the report shows a table of expected and observed results. If a case expects no response, Expect

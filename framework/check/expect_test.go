@@ -23,6 +23,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -667,7 +668,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 
 var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 	declareCheck("that never holds is a violation", func(ctx context.Context, net *Network) {
-		setup.unserved.Store(hostPath, false) // the host network is known to reach other Services
+		harness.Learned().UnservedPaths.Store(hostPath, false) // the host network is known to reach other Services
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 		net.Expect(ctx, "the Service is created",
 			Case{From: Host("node-0"), To: netip.AddrPortFrom(pod.Addresses[0], BackendPort), Want: AnsweredBy(pod)},
@@ -716,7 +717,7 @@ var checkRuns = sync.OnceValue(func() map[string]checkRun {
 	formatter.ColorableStdOut = io.Discard
 	defer func() { formatter.ColorableStdOut = out; fakeCandidate.api.Close() }()
 	all := map[string]checkRun{}
-	Run(failureIgnoringT{}, Setup{Candidate: fakeCandidate, KnownBugs: []bug.Known{{Check: neverHoldsCheckName, Listed: true}}, Sink: func(e result.Event) {
+	harness.Run(failureIgnoringT{}, harness.Setup{Candidate: fakeCandidate, KnownBugs: []bug.Known{{Check: neverHoldsCheckName, Listed: true}}, Sink: func(e result.Event) {
 		if e.Result != nil {
 			all[e.Check] = checkRun{e.Result, len(all), fakeCandidate.calls, fakeCandidate.virtualTime}
 		}

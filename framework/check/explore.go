@@ -4,17 +4,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Exploring marks a check that searches for bugs at random, for the duration in Setup.Explore. Such checks run only if that field is set,
 // and then no other checks run. Exploring checks are not in the catalogue, so other runs and certificates do not count them as missing.
-func Exploring() Option { return func(d *Declaration) { d.exploring = true } }
+func Exploring() Option { return func(d *Declaration) { d.Exploring = true } }
 
 // Explore calls the callback, once per round, until it returns false or Setup.Explore has elapsed. Each round must delete its Services.
 func (cp *ControlPlane) Explore(round func() (goOn bool)) {
-	for start := time.Now(); round() && time.Since(start) < setup.Explore; {
-		Progress(int(time.Since(start).Seconds()), int(setup.Explore.Seconds()), "s of exploring")
+	for start := time.Now(); round() && time.Since(start) < harness.Active.Explore; {
+		Progress(int(time.Since(start).Seconds()), int(harness.Active.Explore.Seconds()), "s of exploring")
 		cp.invariants.resetTracking()
 		dropRepeatedEvidence()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -18,30 +19,16 @@ import (
 // This file supports checks that test many requirements at once, and must diagnose a failure to learn which one is violated.
 
 // CanTest reports whether the requirements apply to the implementation, and the environment can test them.
-func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return setup.canTest(ids...) }
+func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return harness.Active.CanTest(ids...) }
 
 // CanRelyOn is like CanTest, except that the core profile need not be claimed. An implementation that claims only its own part,
 // such as load balancers, runs in a cluster that provides the rest.
 func (cp *ControlPlane) CanRelyOn(ids ...spec.ID) bool {
-	withCore := setup
-	if setup.Profiles != nil {
-		withCore.Profiles = append(slices.Clip(setup.Profiles), spec.ProfileCore)
+	withCore := harness.Active
+	if harness.Active.Profiles != nil {
+		withCore.Profiles = append(slices.Clip(harness.Active.Profiles), spec.ProfileCore)
 	}
-	return withCore.canTest(ids...)
-}
-
-func (s *Setup) canTest(ids ...spec.ID) bool {
-	what := s.Candidate.Describe()
-	proxy := what
-	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // kube-proxy may be older than the API server
-		proxy.Version = what.DataPlane.Version
-	}
-	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
-		r := spec.Default().Get(id)
-		d := Declaration{Requirements: []spec.ID{id}, needs: r.Needs, versions: []string{r.Versions}}
-		reason, _ := s.inapplicable(&proxy, &d)
-		return !s.CanRun(&d, &what) || reason != ""
-	})
+	return withCore.CanTest(ids...)
 }
 
 // NeedClaimed ends the check as not applicable unless the implementation claims the features of the requirements.
@@ -60,7 +47,7 @@ func NeedClaimed(ids ...spec.ID) {
 func (n *Network) mayStopAtKnownFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
-		expected = d.isExpectedToFail() && limit == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged)
+		expected = d.IsExpectedToFail() && limit == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged)
 	})
 	return expected
 }

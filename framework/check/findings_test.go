@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -38,8 +39,8 @@ var _ = ginkgo.Describe("Await", func() {
 	declareCheck("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
 		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
-		defer func(before []bug.Known) { setup.KnownBugs = before }(setup.KnownBugs)
-		setup.KnownBugs = []bug.Known{{Bug: bug.Bug{Requirement: spec.ProxyClusterIPReachable}}}
+		defer func(before []bug.Known) { harness.Active.KnownBugs = before }(harness.Active.KnownBugs)
+		harness.Active.KnownBugs = []bug.Known{{Bug: bug.Bug{Requirement: spec.ProxyClusterIPReachable}}}
 		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
 		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
 		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeTrue())

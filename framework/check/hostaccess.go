@@ -9,19 +9,20 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
 // Most checks send some traffic from the host network. If an implementation declares host-access as served and serves no such
 // traffic, only the requirement about that declaration fails, and the checks go on with their other clients.
 
-// hostPath is the key in Setup.unserved for all traffic from the host network to Services. Its value is false once such traffic has worked.
+// hostPath is the key in harness.Memory.UnservedPaths for all traffic from the host network to Services. Its value is false once such traffic has worked.
 var hostPath = trafficPath{client: "host"}
 
 var noHostAccessOmission = result.Omission{Reason: "the host network reaches no Service, although host-access is declared as served"}
 
 func hostAccessIsMissing() bool {
-	missing, _ := setup.unserved.Load(hostPath)
+	missing, _ := harness.Learned().UnservedPaths.Load(hostPath)
 	return missing == true
 }
 
@@ -38,10 +39,10 @@ func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, out
 	}
 	for i := range outcomes {
 		if n.needsHostAccess(&cases[i]) && slices.ContainsFunc(outcomes[i], isAnsweredByPod) {
-			setup.unserved.LoadOrStore(hostPath, false)
+			harness.Learned().UnservedPaths.LoadOrStore(hostPath, false)
 		}
 	}
-	if _, known := setup.unserved.Load(hostPath); known || slices.Contains(current.requirementsUnderTest(), spec.ProxyHostAccessDeclared) ||
+	if _, known := harness.Learned().UnservedPaths.Load(hostPath); known || slices.Contains(current.requirementsUnderTest(), spec.ProxyHostAccessDeclared) ||
 		len(unmet) == 0 || slices.ContainsFunc(unmet, func(i int) bool { return !n.needsHostAccess(&cases[i]) }) {
 		return false
 	}
@@ -64,7 +65,7 @@ func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, out
 	}
 	seen, failed, relapses := n.await(ctx, what, bound/4, []Case{trial})
 	missing := !slices.ContainsFunc(seen[0], isAnsweredByPod)
-	setup.unserved.Store(hostPath, missing)
+	harness.Learned().UnservedPaths.Store(hostPath, missing)
 	if missing {
 		n.failAndContinue(spec.ProxyHostAccessDeclared, nil, what, bound/4, relapses, failed, seen)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -53,14 +54,9 @@ func newInvariants(cp *ControlPlane, what *candidate.Description) *invariants {
 	for _, cidr := range cp.lease.ServiceCIDRs() {
 		m.cluster.Families = append(m.cluster.Families, writes.FamilyOf(cidr.Addr().String()))
 	}
-	m.cluster.PolicyOfExternalIPs = hasVersion(what, ">=1.29")
+	m.cluster.PolicyOfExternalIPs = harness.HasVersion(what, ">=1.29")
 	m.bands.initPools(cp)
 	return m
-}
-
-func hasVersion(what *candidate.Description, constraint string) bool {
-	admits, err := spec.ParseVersions(constraint)
-	return constraint == "" || err == nil && !spec.UnreadableVersion(what.Version) && admits(what.Version)
 }
 
 // Model returns the cluster properties, such as IP families, needed to predict what a write stores. Its Go type is not a stable API.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -13,19 +14,14 @@ import (
 
 // KnownBug reports whether a known deviation accepts the failure of requirement id that f describes. The type of f is not a stable API.
 func KnownBug(id spec.ID, f bug.Facts) bool {
-	return current != nil && slices.ContainsFunc(setup.KnownBugs, func(k bug.Known) bool {
+	return current != nil && slices.ContainsFunc(harness.Active.KnownBugs, func(k bug.Known) bool {
 		return k.Accepts(&bug.Case{Facts: f, Check: current.declared.Name, Requirement: id})
 	})
 }
 
 // KnownToBreak reports whether a known deviation expects the running check to fail requirement id.
 func KnownToBreak(id spec.ID) bool {
-	return current != nil && slices.ContainsFunc(setup.KnownBugs, func(k bug.Known) bool { return k.Names(id) && k.AppliesTo(current.declared.Name) })
-}
-
-// isExpectedToFail reports whether a known deviation expects the check to fail.
-func (d *Declaration) isExpectedToFail() bool {
-	return slices.ContainsFunc(setup.KnownBugs, func(k bug.Known) bool { return k.ExpectedIn(d.Name, d.Requirements) })
+	return current != nil && slices.ContainsFunc(harness.Active.KnownBugs, func(k bug.Known) bool { return k.Names(id) && k.AppliesTo(current.declared.Name) })
 }
 
 // onlyKnownFailures reports whether known deviations accept every failed case of the running assertion, so that its wait can end early.

@@ -3,7 +3,6 @@ package check
 import (
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/onsi/ginkgo/v2"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -113,7 +113,7 @@ func markSetUpFinished() { note(func(l *ledger) { l.pastSetUp = true }) }
 func Deciding(assertions func(), ids ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	if current != nil && len(ids) > 0 && !slices.ContainsFunc(ids, func(id spec.ID) bool {
-		return setup.unclaimed(id) == "" || spec.Default().Get(id).Profile == spec.ProfileCore || !slices.Contains(current.declared.Requirements, id)
+		return harness.Active.Unclaimed(id) == "" || spec.Default().Get(id).Profile == spec.ProfileCore || !slices.Contains(current.declared.Requirements, id)
 	}) {
 		return
 	}
@@ -126,7 +126,7 @@ func Deciding(assertions func(), ids ...spec.ID) {
 	assertions() // a failed assertion panics, so the code below runs only if all of them passed
 	endIfGoroutineFailed()
 	note(func(l *ledger) {
-		if l.assertionCount > 0 || !current.declared.builtIn() {
+		if l.assertionCount > 0 || !current.declared.BuiltIn() {
 			l.passedRequirements = append(l.passedRequirements, ids...)
 		}
 		if len(outer) > 0 { // the assertions of a nested block count for the outer block too
@@ -180,22 +180,19 @@ func Inconclusive(id spec.ID, why string) {
 	})
 }
 
-// builtIn reports whether the check is in one of this module's suites. Other checks may use assertions that cannot be counted.
-func (d *Declaration) builtIn() bool { return strings.HasPrefix(d.Location, "suites/") }
-
 // requirementsUnderTest returns the requirements that the current assertions are about.
 func (r *running) requirementsUnderTest() []spec.ID {
 	if len(r.blockRequirements) > 0 {
 		return r.blockRequirements
 	}
-	return slices.DeleteFunc(slices.Clone(r.declared.Requirements), func(id spec.ID) bool { return slices.Contains(r.declared.aside, id) })
+	return slices.DeleteFunc(slices.Clone(r.declared.Requirements), func(id spec.ID) bool { return slices.Contains(r.declared.Aside, id) })
 }
 
 // hasAssertedAbout reports whether the finished check made any assertion about requirement id.
 func (r *running) hasAssertedAbout(id spec.ID) bool {
 	d := r.declared
-	return slices.Contains(r.passedRequirements, id) || !d.builtIn() ||
-		r.assertionCount > 0 && !slices.Contains(d.aside, id) && (!r.usedDeciding || len(d.aside) > 0)
+	return slices.Contains(r.passedRequirements, id) || !d.BuiltIn() ||
+		r.assertionCount > 0 && !slices.Contains(d.Aside, id) && (!r.usedDeciding || len(d.Aside) > 0)
 }
 
 func (l *ledger) isMarkedUntested(id spec.ID) bool {

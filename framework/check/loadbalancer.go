@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
@@ -26,7 +27,7 @@ func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]
 	ginkgo.GinkgoHelper()
 	if n.description.Careful {
 		note(func(*ledger) { current.reason = verdict.NeedsLoadBalancer })
-		LeaveUnjudged(result.ByDisruptive, provisionsLoadBalancerReason)
+		LeaveUnjudged(result.ByDisruptive, harness.ProvisionsLoadBalancerReason)
 	}
 	if name := n.description.LoadBalancer.Class; name != "" {
 		class = &name
@@ -42,8 +43,6 @@ func (n *Network) SingleAddressPool() map[string]string {
 	}
 	return maps.Clone(n.description.LoadBalancer.SingleAddressPool)
 }
-
-const provisionsLoadBalancerReason = "it provisions a load balancer, which may cost money and affect other workloads"
 
 func (n *Network) needsLoadBalancerSettings(svc *corev1.Service) bool {
 	settings := &n.description.LoadBalancer
@@ -96,7 +95,7 @@ func (n *Network) patchWithLoadBalancerSettings(ctx context.Context, name, patch
 func (n *Network) ExcludeNode(ctx context.Context, node string, excluded bool) error {
 	run := ""
 	if excluded {
-		run = cmp.Or(setup.RunID, "run")
+		run = cmp.Or(harness.Active.RunID, "run")
 	}
 	return insist.Patch(ctx, n.Client().CoreV1().Nodes(), node, types.MergePatchType, testobjects.NodeExclusion(run))
 }

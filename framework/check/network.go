@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
@@ -117,7 +118,7 @@ func (n *Network) Declared(d spec.Declarable) string {
 	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.description.Declarations[d] != "every-address" {
 		return "cluster-ip" // the Kubernetes documentation promises that a pod can reach itself through its cluster IP
 	}
-	return cmp.Or(spec.RequiredBy(setup.Profiles, d), n.description.Declarations[d])
+	return cmp.Or(spec.RequiredBy(harness.Active.Profiles, d), n.description.Declarations[d])
 }
 
 // AddressOf returns the first address of the given IP family, or the zero Addr if there is none.

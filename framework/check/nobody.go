@@ -35,7 +35,7 @@ func unassignedAddress(what *candidate.Description, like netip.Addr) netip.Addr 
 
 const freeAddressSearchLimit = 64
 
-// nextFreeAddress returns the first address after the cluster IP a that is not in inUse, the cluster IPs of all
+// nextFreeAddress returns the first address after the cluster IP a that is not in InUse, the cluster IPs of all
 // Services. The result is invalid if a is not a cluster IP, or no free address is near.
 func nextFreeAddress(a netip.Addr, inUse map[netip.Addr]bool) netip.Addr {
 	if !inUse[a] {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // FreeNodePorts returns n different free node ports that the check may request. They come from the lower (static) band of the range (KEP-3668), which a server
@@ -141,7 +142,7 @@ func (cp *ControlPlane) workerNodePorts() (own []int32) {
 
 // workerPortsIn returns this worker process's share of a range of ports or address offsets, in random order. No other process or shard of the run gets them.
 func (cp *ControlPlane) workerPortsIn(ports spec.PortRange) []int32 {
-	return cp.workerPortsInShard(setup.Beside, ports)
+	return cp.workerPortsInShard(harness.Active.Beside, ports)
 }
 
 func (cp *ControlPlane) workerPortsInShard(shard candidate.Shard, ports spec.PortRange) (own []int32) {
@@ -165,7 +166,7 @@ func (n *Network) HostPort() int {
 	ports, shard := n.description.BackendPorts, candidate.Shard{}
 	if ports.First == 0 {
 		_, ports = n.description.SplitHostPorts()
-		shard = setup.Beside
+		shard = harness.Active.Beside
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -190,10 +191,10 @@ func processSharePredicate(first, size, processes, process int) func(number int)
 }
 
 func shardErrorSuffix() string {
-	if setup.Beside.Of == 0 {
+	if harness.Active.Beside.Of == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" for this worker of shard %s; use fewer shards or lower --parallel", setup.Beside)
+	return fmt.Sprintf(" for this worker of shard %s; use fewer shards or lower --parallel", harness.Active.Beside)
 }
 
 // NodePortsInUse returns the node ports and health check node ports of all Services in all namespaces.

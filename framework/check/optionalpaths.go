@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -71,7 +72,7 @@ func (n *Network) unservedPathOmission(c *Case) *result.Omission {
 	if !optional {
 		return nil
 	}
-	_, never := setup.unserved.Load(p)
+	_, never := harness.Learned().UnservedPaths.Load(p)
 	if _, inThisCheck := n.partlyServedPaths.Load(p); !never && !inThisCheck {
 		return nil
 	}
@@ -114,7 +115,7 @@ func (n *Network) leaveOutUnserved(ctx context.Context, what string, waited wait
 		// which set ToExternalIP, find out the requirement only later.
 		mayKeep := p.optionalRequirement() != "" && !c.ToExternalIP &&
 			!slices.ContainsFunc(requirementsBlamedFor(c), func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
-		if _, never := setup.unserved.Load(p); never || !c.Want.Silent && !mayKeep {
+		if _, never := harness.Learned().UnservedPaths.Load(p); never || !c.Want.Silent && !mayKeep {
 			unserved = append(unserved, i)
 		}
 	}
@@ -205,7 +206,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	seen, _, _ := n.await(ctx, what, bound/4, trials)
 	for i := range trials {
 		if p, _ := n.optionalPath(&trials[i]); controls[i].Want.Met(reached[i]) && !slices.ContainsFunc(seen[i], isAnsweredByPod) {
-			setup.unserved.Store(p, true)
+			harness.Learned().UnservedPaths.Store(p, true)
 			Record("optional path", "a %s does not reach a plain Service through %s over %s", p.client, p.destinationKind, p.protocol)
 		}
 	}

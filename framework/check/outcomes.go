@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
@@ -41,7 +42,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) result.Outcome {
 		}
 		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
 	case r.withheld.Load() != nil:
-		return blockedAsUnsafeOutcome(*r.withheld.Load())
+		return harness.BlockedAsUnsafeOutcome(*r.withheld.Load())
 	case report.State == types.SpecStatePassed:
 		return result.Outcome{State: verdict.Held}
 	case report.State == types.SpecStateSkipped && r.unjudged:
@@ -82,7 +83,7 @@ func (r *running) record(report *ginkgo.SpecReport) {
 		r.failedAt = report.Failure.TimelineLocation.Time
 		r.addFailureContext(outcomes)
 	}
-	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusiveReasons)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
+	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusiveReasons)), func(id spec.ID) bool { return harness.Active.Unclaimed(id) != "" })
 	for _, id := range slices.Concat(r.declared.Requirements, inconclusive) {
 		if !slices.ContainsFunc(outcomes, func(o result.Outcome) bool { return o.Requirement == id }) {
 			o := r.outcomeOf(id, end)
@@ -108,7 +109,7 @@ func (r *running) failedOutcomes(end result.Outcome) (all []result.Outcome) {
 		}
 		if i := slices.IndexFunc(all, func(o result.Outcome) bool { return o.Requirement == id }); i >= 0 {
 			all[i].Observations = slices.Concat(all[i].Observations, cases)
-		} else if setup.unclaimed(id) == "" {
+		} else if harness.Active.Unclaimed(id) == "" {
 			incidental = incidental || !slices.Contains(r.declared.Requirements, id)
 			all = append(all, result.Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Incidental: incidental, SetUp: setUp})
 		}
@@ -133,7 +134,7 @@ func (r *running) failedOutcomes(end result.Outcome) (all []result.Outcome) {
 func (r *running) otherBehaviorToBlame() spec.ID {
 	failed := (&result.Outcome{Observations: r.cases}).Facts(false)
 	id := failed[0].Evident()
-	if sixbehaviors.Of(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return sixbehaviors.Of(f.Evident()) != sixbehaviors.Of(id) }) ||
+	if sixbehaviors.Of(id) == "" || !harness.Active.CanTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return sixbehaviors.Of(f.Evident()) != sixbehaviors.Of(id) }) ||
 		slices.ContainsFunc(r.requirementsUnderTest(), func(own spec.ID) bool {
 			return sixbehaviors.Of(own) == "" || sixbehaviors.Of(own) == sixbehaviors.Of(id) || bug.Level(own) != bug.Level(id)
 		}) {
@@ -146,8 +147,8 @@ func (r *running) otherBehaviorToBlame() spec.ID {
 func (r *running) outcomeOf(id spec.ID, end result.Outcome) result.Outcome {
 	gap := slices.IndexFunc(r.untestedRequirements, func(g result.Gap) bool { return g.Requirement == id })
 	switch {
-	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
-		return result.Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: setup.unclaimed(id)}
+	case end.State != verdict.Inapplicable && harness.Active.Unclaimed(id) != "":
+		return result.Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: harness.Active.Unclaimed(id)}
 	case r.inconclusiveReasons[id] != "":
 		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.inconclusiveReasons[id]}
 	case end.State != verdict.Held && end.State != verdict.Violated:
@@ -198,7 +199,7 @@ func (r *running) setUpRequirementToBlame(subject []spec.ID) spec.ID {
 func setUpRequirementOf(subject []spec.ID) (setUpID spec.ID) {
 	for _, id := range subject {
 		setUpID = spec.Default().Get(id).SetUp
-		if setUpID == "" || !setup.canTest(setUpID) {
+		if setUpID == "" || !harness.Active.CanTest(setUpID) {
 			return ""
 		}
 	}

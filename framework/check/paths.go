@@ -11,47 +11,13 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // This file decides which cases of an assertion can run. A case that cannot run is skipped and recorded, and the remaining cases still run.
-
-// The kinds of traffic that cannot be tested in some environments, each with its reason.
-var (
-	noExternalClientOmission = result.Omission{Path: "external clients", Reason: "this machine cannot reach the node ports of the cluster", TestedBy: result.RemedyByCapability[spec.ExternalClient]}
-	noRoutedClientOmission   = result.Omission{
-		Path:   "external clients to external IPs, load balancer IPs that a check sets, cluster IPs and pod IPs",
-		Reason: "no external client has routes through the nodes", TestedBy: result.ByOutside,
-	}
-	oneSourceAddressOmission = result.Omission{Path: "external clients with several source IPs", Reason: "the external client has one address", TestedBy: result.ByOutside}
-	noThirdNodeOmission      = result.Omission{Path: "a third node", Reason: "fewer than three nodes can run test pods", TestedBy: result.RemedyByCapability[spec.ThreeNodes]}
-	noSecondNodeOmission     = result.Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: result.RemedyByCapability[spec.TwoNodes]}
-)
-
-var omissionByCapability = map[spec.Capability]result.Omission{
-	spec.TwoNodes: noSecondNodeOmission, spec.ThreeNodes: noThirdNodeOmission, spec.ExternalClient: noExternalClientOmission, spec.RoutedClient: noRoutedClientOmission,
-}
-
-// Omissions returns the kinds of traffic that cannot be tested in the described environment, each with its reason.
-func Omissions(what *candidate.Description) (all []result.Omission) {
-	switch {
-	case !what.Has(spec.DataPlane):
-		return nil
-	case !what.Has(spec.ExternalClient):
-		all = append(all, noExternalClientOmission)
-	case !what.Has(spec.RoutedClient):
-		all = append(all, noRoutedClientOmission, oneSourceAddressOmission)
-	}
-	switch {
-	case !what.Has(spec.TwoNodes):
-		all = append(all, noSecondNodeOmission)
-	case !what.Has(spec.ThreeNodes):
-		all = append(all, noThirdNodeOmission)
-	}
-	return all
-}
 
 // Essential marks the cases that actually test the requirement, as opposed to cases that only provide context. If none of the
 // marked cases can run, the requirement is not tested. If an assertion has no marked cases, it is enough that any case runs.
@@ -121,13 +87,13 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	if from.Gateway == "" || n.description.Has(spec.RoutedClient) {
 		return from, nil
 	}
-	node, missing := n.sharedNodeWithAddress(to.Addr()), noExternalClientOmission
+	node, missing := n.sharedNodeWithAddress(to.Addr()), harness.NoExternalClientOmission
 	if n.description.Has(spec.ExternalClient) {
 		switch {
 		case node == "":
-			missing = noRoutedClientOmission
+			missing = harness.NoRoutedClientOmission
 		case from.Address != 0:
-			missing = oneSourceAddressOmission
+			missing = harness.OneSourceAddressOmission
 		default:
 			return from, nil
 		}
@@ -148,7 +114,7 @@ func (n *Network) needTwoNodesIfLocal(svc *corev1.Service) {
 	local := svc.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal ||
 		svc.Spec.InternalTrafficPolicy != nil && *svc.Spec.InternalTrafficPolicy == corev1.ServiceInternalTrafficPolicyLocal
 	if local && !n.description.Has(spec.TwoNodes) {
-		LeaveUnjudged(noSecondNodeOmission.TestedBy, "%s", noSecondNodeOmission.Reason)
+		LeaveUnjudged(harness.NoSecondNodeOmission.TestedBy, "%s", harness.NoSecondNodeOmission.Reason)
 	}
 }
 
@@ -309,7 +275,7 @@ func (n *Network) verifyUnroutedClients(ctx context.Context, cases []Case) {
 			continue
 		}
 		if !n.description.Has(spec.ExternalClient) {
-			LeaveUnjudged(noExternalClientOmission.TestedBy, "%s, so a missing response proves nothing", noExternalClientOmission.Reason)
+			LeaveUnjudged(harness.NoExternalClientOmission.TestedBy, "%s, so a missing response proves nothing", harness.NoExternalClientOmission.Reason)
 		}
 		done = append(done, to)
 		_, last := n.NodePorts()
@@ -333,10 +299,10 @@ func (n *Network) Nodes() []candidate.Node {
 	nodes := n.plane.Nodes()
 	switch {
 	case !n.description.Has(spec.TwoNodes):
-		recordOmission(noSecondNodeOmission)
+		recordOmission(harness.NoSecondNodeOmission)
 		return []candidate.Node{nodes[0], nodes[0], nodes[0]}
 	case !n.description.Has(spec.ThreeNodes):
-		recordOmission(noThirdNodeOmission)
+		recordOmission(harness.NoThirdNodeOmission)
 		return []candidate.Node{nodes[0], nodes[1], nodes[1]}
 	}
 	return nodes

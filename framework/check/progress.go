@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -27,7 +28,7 @@ type stepReporter struct {
 var stepReports stepReporter
 
 // follow is called with each start and result event, to track which check is running.
-func (r *stepReporter) follow(e result.Event, s *Setup) {
+func (r *stepReporter) follow(e result.Event, s *harness.Setup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sink = nil

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -13,7 +14,7 @@ func TestStepsAreLimitedAndSentOnlyOnRequest(t *testing.T) {
 		var r stepReporter
 		var got []result.Step
 		var now time.Time
-		s := &Setup{ReportSteps: asked, Sink: func(e result.Event) { got = append(got, *e.Step) }}
+		s := &harness.Setup{ReportSteps: asked, Sink: func(e result.Event) { got = append(got, *e.Step) }}
 		r.follow(result.Event{Time: now}, s)
 		for i := range 25 {
 			now = now.Add(countReportInterval / 10)

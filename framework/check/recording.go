@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/recording"
 	"github.com/service-conformance/conformance/internal/result/transcript"
@@ -83,7 +84,7 @@ func (r *running) addTranscript(o *result.Outcome) {
 		t, seen := recording.Transcribe(o.Observations, services, cmp.Or(o.Context, &verdict.Context{}))
 		o.Transcript, o.Time = r.cp.withCluster(t, r.declared, r.result.ServiceCIDR), cmp.Or(seen, o.Time)
 	}
-	if o.Time = o.Time.UTC().Truncate(time.Millisecond); onVirtualClock() { // there is no log to match, and a seed always gives the same failure
+	if o.Time = o.Time.UTC().Truncate(time.Millisecond); harness.OnVirtualClock() { // there is no log to match, and a seed always gives the same failure
 		o.Time = time.Time{}
 	}
 	for i := range o.Observations {

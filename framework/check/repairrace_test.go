@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // conflictServer responds to every request with 409 Conflict. If its value is true, the responses have a Date header.
@@ -33,8 +33,8 @@ func (d conflictServer) RoundTrip(*http.Request) (*http.Response, error) {
 }
 
 func TestOnlyWritesThatRaceTheRepairLoopAreDelayed(t *testing.T) {
-	defer func(old Setup) { setup = old }(setup)
-	setup = Setup{}
+	defer func(old harness.Setup) { harness.Active = old }(harness.Active)
+	harness.Active = harness.Setup{}
 	const left, toClusterIP = time.Second / 2, `{"spec":{"type":"ClusterIP"}}`
 	for name, c := range map[string]struct {
 		target, body     string
@@ -93,8 +93,8 @@ func (leaseWithCIDR) ServiceCIDRs() []netip.Prefix {
 }
 
 func TestRaceRepairLoopTriesTheLowerBandAndThenDynamicAllocation(t *testing.T) {
-	defer func(old Setup) { setup = old }(setup)
-	setup = Setup{givenIPs: &sync.Map{}}
+	defer func(old harness.Setup) { harness.Active = old }(harness.Active)
+	harness.Configure(harness.Setup{})
 	empty := statusCodeTransport(func(string) int { return http.StatusOK })
 	client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: empty})
 	if err != nil {

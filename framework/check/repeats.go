@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -15,25 +16,25 @@ import (
 
 // AlreadyFailed returns the MUST requirements that other checks of the run have failed so far, apart from known deviations.
 func AlreadyFailed() []spec.ID {
-	if setup.Failed == nil {
+	if harness.Active.Failed == nil {
 		return nil
 	}
-	return setup.Failed()
+	return harness.Active.Failed()
 }
 
 // SharedTriggers extends and returns the run-wide list of triggers: minimal Service settings known to cause a failure. The types are not a stable API.
 func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
-	if setup.Triggers == nil {
+	if harness.Active.Triggers == nil {
 		return nil
 	}
-	return setup.Triggers(add)
+	return harness.Active.Triggers(add)
 }
 
 // earlyStopPredicate returns a predicate that ends a wait early for known or repeated failures, or nil if none are possible. If the
 // predicate finds a broken network path, it sets *pathBroken, and the caller must restart the assertion without the cases on that path.
 func (n *Network) earlyStopPredicate(ctx context.Context, what string, within time.Duration, cases []Case, pathBroken *bool) knownFailurePredicate {
 	var failed []spec.ID
-	if within == ConvergenceBound && setup.MaxWait == 0 {
+	if within == ConvergenceBound && harness.Active.MaxWait == 0 {
 		failed = AlreadyFailed()
 	}
 	repeats := func(c Case) bool { return len(failed) > 0 && containsAll(failed, requirementsBlamedFor(&c)) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -15,8 +16,8 @@ var _ = ginkgo.Describe("after a requirement has failed", func() {
 	// servedAfter expects a pod to answer directly, and through a Service that is served only after a delay.
 	servedAfter := func(delay time.Duration, failed, about spec.ID) TrafficBody {
 		return func(ctx context.Context, net *Network) {
-			setup.Failed = func() []spec.ID { return []spec.ID{failed} }
-			defer func() { setup.Failed = nil }()
+			harness.Active.Failed = func() []spec.ID { return []spec.ID{failed} }
+			defer func() { harness.Active.Failed = nil }()
 			pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				if p.To == serviceVIP && fakeCandidate.virtualTime >= delay {

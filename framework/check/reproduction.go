@@ -53,8 +53,8 @@ func (cp *ControlPlane) withCluster(t *transcript.Transcript, d *Declaration, se
 	if t.Obstacle != "" {
 		return t
 	}
-	t.Namespaces, t.Disruptive = cp.spaces, d.disruptive != ""
-	t.Versions = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(d.versions))), func(v string) bool { return v == "" })
+	t.Namespaces, t.Disruptive = cp.spaces, d.Disruptive != ""
+	t.Versions = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(d.Versions))), func(v string) bool { return v == "" })
 	for _, cidr := range cp.lease.ServiceCIDRs() {
 		t.ServiceCIDRs = append(t.ServiceCIDRs, cidr.String())
 	}
@@ -63,11 +63,11 @@ func (cp *ControlPlane) withCluster(t *transcript.Transcript, d *Declaration, se
 	}
 	switch {
 	case d.Traffic: // the steps show which IP families it needs
-	case d.exclusive:
+	case d.Exclusive:
 		t.Needs = transcript.EmptyRanges
 	case serviceCIDR != "":
 		t.Needs = transcript.SameRanges
-	case slices.Contains(d.needs, spec.DualStack) || slices.Contains(d.needs, spec.SingleStack):
+	case slices.Contains(d.Needs, spec.DualStack) || slices.Contains(d.Needs, spec.SingleStack):
 		t.Needs = transcript.SameFamilies
 	}
 	return t

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
@@ -26,7 +27,7 @@ func omissionForRestriction(r candidate.Restriction) result.Omission {
 
 // Restricted reports whether the cluster has restriction r, such as NoHostNetwork. If so, the report lists an omission, and the check must skip those cases.
 func Restricted(r candidate.Restriction) bool {
-	if !admission().Restricts(r) {
+	if !harness.Admission().Restricts(r) {
 		return false
 	}
 	recordOmission(omissionForRestriction(r))

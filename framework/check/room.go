@@ -5,14 +5,11 @@ import (
 	"maps"
 	"math/big"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -21,20 +18,11 @@ import (
 const headroomFactor = 3
 
 // Backends declares that the check runs up to n pods per node on a two-node cluster. Use it only if n exceeds contract.UsualBackends.
-func Backends(n int) Option { return func(d *Declaration) { d.backends = n } }
+func Backends(n int) Option { return func(d *Declaration) { d.Backends = n } }
 
 // PreferExclusive gives the check a dedicated control plane if the environment can provide one. Otherwise, as on a cluster with real
 // workloads, the check shares the control plane, so it must be correct and harmless alongside other clients.
-func PreferExclusive() Option { return func(d *Declaration) { d.exclusive = true } }
-
-// sharesInstead reports whether the check uses PreferExclusive, but must share the control plane because c cannot provide a dedicated one.
-func (d *Declaration) sharesInstead(c candidate.Candidate) bool {
-	if !d.exclusive || c == nil || slices.Contains(d.needs, spec.ExhaustibleRange) {
-		return false
-	}
-	what := c.Describe()
-	return !what.Has(spec.ExhaustibleRange)
-}
+func PreferExclusive() Option { return func(d *Declaration) { d.Exclusive = true } }
 
 // NeedAddresses ends the check as not tested if the Service CIDR is too full for n more addresses: other clients could
 // be starved, and a rejection would not be a bug. If only other checks fill the range, this check is retried later.

@@ -3,10 +3,8 @@ package check
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,80 +14,15 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
-	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
-
-// Run judges the candidate with every check of the suites that the calling program imports. It reports whether all of
-// them are conformant or not applicable. It may be called once per process, from a `go test` function or a program; a
-// second call fails and says why.
-func Run(t ginkgo.GinkgoTestingT, s Setup) bool {
-	suite, reporter := ginkgo.GinkgoConfiguration()
-	return RunConfigured(t, s, suite, reporter)
-}
-
-// RunConfigured is Run with Ginkgo's own configuration.
-func RunConfigured(t ginkgo.GinkgoTestingT, s Setup, suite types.SuiteConfig, reporter types.ReporterConfig) bool {
-	return RunInTurn(t, []Setup{s}, suite, reporter)
-}
-
-// RunInTurn is RunConfigured for several runs in one process, one after another. Ginkgo runs its tree once, so a check is in
-// it once for each run that selects it. Only its Priorities order the checks of a run.
-func RunInTurn(t ginkgo.GinkgoTestingT, runs []Setup, suite types.SuiteConfig, reporter types.ReporterConfig) bool {
-	if hasRun {
-		fmt.Fprintln(os.Stderr, "conformance:", ErrRunTwice)
-		t.Fail()
-		return false
-	}
-	hasRun = true
-	configure(runs)
-	if len(runs) > 1 || setup.Priorities != nil {
-		suite.RandomizeAllSpecs = true // so that Ginkgo orders checks by their priority, and not by their container
-	}
-	gomega.RegisterFailHandler(ginkgo.Fail)
-	return ginkgo.RunSpecs(t, "service conformance", suite, reporter)
-}
-
-// ErrRunTwice says why a second Run fails.
-var ErrRunTwice = errors.New("the checks have already run in this process, and Ginkgo can run them only once; test each implementation in a separate package")
-
-var hasRun bool
-
-// HasRun reports whether the checks have run in this process, so that they cannot run again.
-func HasRun() bool { return hasRun }
-
-// Configure sets what Run takes as its Setup, for programs that call ginkgo.RunSpecs themselves.
-func Configure(s Setup) { configure([]Setup{s}) }
-
-func configure(runs []Setup) {
-	countAssertions()
-	inTurn = slices.Clone(runs)
-	for i := range inTurn {
-		s := &inTurn[i]
-		s.unserved, s.violated, s.givenIPs = &sync.Map{}, &sync.Map{}, &sync.Map{}
-		if s.RunID == "" {
-			s.RunID = strings.ToLower(rand.Text()[:6])
-		}
-		if s.Candidate != nil {
-			what := s.Candidate.Describe()
-			s.admission, s.ignored = what.Admission, what.Unserved
-		}
-	}
-	setup, declared.building = inTurn[0], nil
-	if !reporting {
-		reporting = true
-		ginkgo.ReportAfterEach(judge)
-	}
-}
-
-// reporting is set while judge stands in Ginkgo's tree. ginkgo.PreviewSpecs drops the nodes outside of containers.
-var reporting bool
 
 // running is the state of the check that runs in this process; Ginkgo runs one at a time.
 type running struct {
@@ -124,38 +57,39 @@ var current *running
 
 // run is the body of every Ginkgo spec: it arranges a control plane, runs the check and cleans up.
 func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
-	if ended() {
+	if harness.Ended() {
 		ginkgo.Skip("the run has ended") // it gives no result: current is nil
 	}
-	if setup.Take != nil && !setup.Take() {
+	if harness.Active.Take != nil && !harness.Active.Take() {
 		return // without a result, too
 	}
-	ctx, end := endingWithRun(node)
+	countAssertions()
+	ctx, end := harness.EndingWithRun(node)
 	defer end()
 	current = &running{declared: d, ctx: ctx, stop: end, result: result.Result{
 		Suite: d.Suite, Check: d.Name, Title: d.Title, ServiceCIDR: cidr, Requirements: d.Requirements, Location: d.Location,
 		TimeoutSeconds: d.Timeout.Seconds(),
 	}}
 	emit(result.Event{Check: d.Name, ServiceCIDR: cidr, Time: time.Now()})
-	what := setup.Candidate.Describe()
-	if reason, text := setup.inapplicable(&what, d); reason != "" {
+	what := harness.Active.Candidate.Describe()
+	if reason, text := harness.Active.Inapplicable(&what, d); reason != "" {
 		skip(reason, text)
 	}
-	needClaimed(d.claiming)
+	needClaimed(d.Claiming)
 	needed(&what, d)
 	if d.Slow {
 		NeedSlow("it takes minutes on a real server")
 	}
-	if setup.omitsAdvisory(d) {
+	if harness.Active.OmitsAdvisory(d) {
 		LeaveUnjudged(result.BySlow, "it tests no MUST, and would hold up the run")
 	}
-	if d.disruptive != "" && inUse(&what) {
-		LeaveUnjudged(byDisposable, "%s", withheldBecause(d.disruptive))
+	if d.Disruptive != "" && harness.InUse(&what) {
+		LeaveUnjudged(harness.ByDisposable, "%s", harness.WithheldBecause(d.Disruptive))
 	}
 	request := candidate.Request{
-		DualStack: d.dualStack, SingleStack: slices.Contains(d.needs, spec.SingleStack), NodePorts: d.nodePorts, Exclusive: d.exclusive,
-		OwnServer: d.ownServer(&what), ServiceCIDRController: slices.Contains(d.needs, spec.ServiceCIDRController),
-		LendNamespace: d.sharesNamespace(), KeepDNS: d.isExclusiveAndKeepsDNS(cidr), LoadBalancers: d.LoadBalancersOn(&what),
+		DualStack: d.DualStack, SingleStack: slices.Contains(d.Needs, spec.SingleStack), NodePorts: d.NodePorts, Exclusive: d.Exclusive,
+		OwnServer: d.OwnServer(&what), ServiceCIDRController: slices.Contains(d.Needs, spec.ServiceCIDRController),
+		LendNamespace: d.SharesNamespace(), KeepDNS: d.IsExclusiveAndKeepsDNS(cidr), LoadBalancers: d.LoadBalancersOn(&what),
 	}
 	if cidr != "" {
 		ranges, err := spec.ParseServiceCIDRs(cidr)
@@ -200,7 +134,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 			_, err = cp.namespace(ctx)
 		}
 	}
-	if err == nil && d.exclusive {
+	if err == nil && d.Exclusive {
 		err = cp.removeStrays(ctx)
 	}
 	if err != nil {
@@ -212,8 +146,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	defer note(func(l *ledger) { current.failedInSetUp = !l.pastSetUp && !l.usedDeciding }) // before the cleanup deletes anything
 	if d.Traffic {
 		net := newNetwork(cp, plane, what)
-		net.ownNodes = d.nodesOfItsOwn()
-		if d.timeline {
+		net.ownNodes = d.OwnNodes()
+		if d.Timeline {
 			net.recorder = timeline.NewRecorder(net.virtual)
 			current.recorder = net.recorder
 		}
@@ -226,27 +160,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	current.finish()
 }
 
-// ended reports whether the run has.
-func ended() bool { return setup.Context != nil && setup.Context.Err() != nil }
-
-// errRunEnded is why the context of a check ended that the end of the run cut off.
-var errRunEnded = errors.New("the run has ended")
-
 // errTimedOut is why the context of a check ended that had its lease for longer than its timeout.
 var errTimedOut = errors.New("the check has timed out")
-
-// endingWithRun is a context of a check that ends with the run, too. Cleaning up has other contexts.
-func endingWithRun(node context.Context) (ctx context.Context, end func()) {
-	ctx, cancel := context.WithCancelCause(node)
-	if setup.Context == nil {
-		return ctx, func() { cancel(nil) }
-	}
-	stop := context.AfterFunc(setup.Context, func() { cancel(errRunEnded) })
-	return ctx, func() {
-		stop()
-		cancel(nil)
-	}
-}
 
 // aliveStill makes the check unknown, whatever it found, if a program that it rests on ended meanwhile. A proxy that is
 // not there breaks no sentence about Services.
@@ -265,50 +180,18 @@ func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
 // acquire leases what the check needs: a data plane, which is a control plane too, or a control plane.
 func acquire(ctx context.Context, d *Declaration, request candidate.Request) (candidate.ControlPlane, candidate.DataPlane, error) {
 	if d.Traffic {
-		plane, err := setup.Candidate.DataPlane(ctx, candidate.DataPlaneRequest{
-			DualStack: d.dualStack, OwnNodes: d.nodesOfItsOwn(), LoadBalancers: request.LoadBalancers, Backends: d.backends,
-			LendNamespace: d.sharesNamespace(), LendIfDNSUncached: !setup.KeepFailed && !slices.Contains(d.needs, spec.Kubelet),
+		plane, err := harness.Active.Candidate.DataPlane(ctx, candidate.DataPlaneRequest{
+			DualStack: d.DualStack, OwnNodes: d.OwnNodes(), LoadBalancers: request.LoadBalancers, Backends: d.Backends,
+			LendNamespace: d.SharesNamespace(), LendIfDNSUncached: !harness.Active.KeepFailed && !slices.Contains(d.Needs, spec.Kubelet),
 		})
 		return plane, plane, err
 	}
-	cp, err := setup.Candidate.ControlPlane(ctx, request)
+	cp, err := harness.Active.Candidate.ControlPlane(ctx, request)
 	return cp, nil, err
 }
 
 // cleanTimeout bounds the removal of what a check created. A check may fill a /20, and a slow server deletes five Services a second.
 const cleanTimeout = 15 * time.Minute
-
-// inapplicable says why the check does not apply to the implementation. The reason is empty if it does.
-func (s *Setup) inapplicable(what *candidate.Description, d *Declaration) (_ verdict.Reason, text string) {
-	for _, v := range d.versions {
-		admits, err := spec.ParseVersions(v)
-		if err == nil && !admits(what.Version) {
-			return verdict.OtherVersion, fmt.Sprintf("applies to Kubernetes %s, not to %s", v, what.Version)
-		}
-	}
-	// One claimed requirement is reason enough to run the check, unless it is about a feature that must not be used.
-	first := spec.Default().Get(d.Requirements[0])
-	usable := s.claims(first.Feature) && refusedFeature(first.Feature) == "" && (first.Area != spec.Proxy || !slices.Contains(s.ignored, first.Feature))
-	if usable && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return s.unclaimed(id) == "" }) {
-		return "", ""
-	}
-	return verdict.Unclaimed, s.unclaimed(first.ID)
-}
-
-// unclaimed says why a requirement is outside the claim, or returns "".
-func (s *Setup) unclaimed(id spec.ID) string {
-	switch r := spec.Default().Get(id); {
-	case refusedFeature(r.Feature) != "":
-		return fmt.Sprintf("admission control rejects the feature %s: %s", r.Feature, refusedFeature(r.Feature))
-	case !s.claims(r.Feature):
-		return fmt.Sprintf("feature %s is not claimed", r.Feature)
-	case r.Area == spec.Proxy && slices.Contains(s.ignored, r.Feature):
-		return fmt.Sprintf("the proxy does not serve the feature %s", r.Feature)
-	case !s.claim().Includes(r):
-		return fmt.Sprintf("profile %s is not claimed", r.Profile)
-	}
-	return ""
-}
 
 // Abort ends the check with the verdict unknown: the environment or the prober failed, nothing is said about the candidate.
 func Abort(format string, args ...any) {
@@ -355,9 +238,9 @@ func recordEvidence(e result.Evidence) {
 }
 
 func emit(e result.Event) {
-	stepReports.follow(e, &setup)
-	if setup.Sink != nil {
-		setup.Sink(e)
+	stepReports.follow(e, &harness.Active)
+	if harness.Active.Sink != nil {
+		harness.Active.Sink(e)
 	}
 }
 
@@ -375,8 +258,8 @@ func judge(report ginkgo.SpecReport) {
 	if t, requests := current.recorder.Timeline(clientText); t != nil && r.Verdict != result.NotApplicable && r.Verdict != result.NotJudged {
 		r.Evidence = append(r.Evidence, result.Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
 	}
-	if setup.Requests > 0 && current.cp != nil {
-		r.Requests = current.cp.journal.commands(setup.Requests)
+	if harness.Active.Requests > 0 && current.cp != nil {
+		r.Requests = current.cp.journal.commands(harness.Active.Requests)
 	}
 	open := r.Verdict == result.Unknown && !r.Interrupted()
 	cutShort := slices.ContainsFunc(r.Outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then
@@ -391,7 +274,7 @@ func interrupted(state types.SpecState) bool {
 	}
 	// A check that notices first that its context has ended fails by itself; Ginkgo gives the cause as text only.
 	cause := context.Cause(current.ctx)
-	return state != types.SpecStatePassed && cause != nil && (errors.Is(cause, errRunEnded) || strings.HasPrefix(cause.Error(), "Interrupted by"))
+	return state != types.SpecStatePassed && cause != nil && (errors.Is(cause, harness.ErrRunEnded) || strings.HasPrefix(cause.Error(), "Interrupted by"))
 }
 
 // location shortens a code location to the path inside the project.
@@ -417,29 +300,4 @@ func Concurrently(n int, f func(i int)) {
 		<-done
 	}
 	endIfGoroutineFailed()
-}
-
-// patiently is a bound on the time that a candidate may take, for this one.
-func patiently(bound time.Duration) time.Duration {
-	if setup.Candidate == nil {
-		return bound
-	}
-	return bound * time.Duration(max(1, setup.Candidate.Describe().Patience))
-}
-
-// Bounded applies Setup.MaxWait, if it is set, to a wait. It replaces a wait of ConvergenceBound or more. A shorter
-// wait is a limit of the requirement or a first try, so it is never lengthened.
-func Bounded(within time.Duration) time.Duration {
-	if setup.MaxWait > 0 && (within > setup.MaxWait || within >= patiently(ConvergenceBound)) {
-		return setup.MaxWait
-	}
-	return within
-}
-
-func onVirtualClock() bool {
-	if setup.Candidate == nil {
-		return false
-	}
-	what := setup.Candidate.Describe()
-	return what.Simulated()
 }

@@ -9,16 +9,17 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
 // resultAfterCancel returns the result of a check that failed after its context had ended with cause.
 func resultAfterCancel(t *testing.T, cause error) Result {
 	t.Helper()
-	before := setup
-	defer func() { setup = before }()
+	before := harness.Active
+	defer func() { harness.Active = before }()
 	var got Result
-	setup.Sink = func(e Event) {
+	harness.Active.Sink = func(e Event) {
 		if e.Result != nil {
 			got = *e.Result
 		}
@@ -34,7 +35,7 @@ func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
 	if r := resultAfterCancel(t, errTimedOut); r.Verdict != result.Unknown || r.Reason != "timed out after 1m0s" || r.Failure != nil {
 		t.Errorf("verdict %s, reason %q, failure %v", r.Verdict, r.Reason, r.Failure)
 	}
-	if r := resultAfterCancel(t, errRunEnded); r.Verdict != result.Unknown || r.Reason != result.Interrupted {
+	if r := resultAfterCancel(t, harness.ErrRunEnded); r.Verdict != result.Unknown || r.Reason != result.Interrupted {
 		t.Errorf("verdict %s, reason %q", r.Verdict, r.Reason)
 	}
 	if r := resultAfterCancel(t, nil); r.Verdict != result.NonConformant {
@@ -44,7 +45,7 @@ func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
 
 func TestAnErrorAfterTheTimeoutIsRetried(t *testing.T) {
 	defer func() { current = nil }()
-	for cause, want := range map[error]bool{errTimedOut: true, errRunEnded: false} {
+	for cause, want := range map[error]bool{errTimedOut: true, harness.ErrRunEnded: false} {
 		ctx, end := context.WithCancelCause(t.Context())
 		end(cause)
 		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{hadEnvironmentError: true}}

@@ -11,35 +11,25 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/model/hazard"
-	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-// byDisposable is the advice on how to run a check that could affect other workloads.
-const byDisposable = "--allow-disruptive, or --disposable for a test cluster"
-
 // Disruptive keeps a check from running on clusters with real workloads. reason says what the check does: "it floods the proxy with updates".
 // The option is needed only for risks that no single API request reveals, because unsafe requests are blocked on such clusters anyway.
-func Disruptive(reason string) Option { return func(d *Declaration) { d.disruptive = reason } }
-
-// inUse reports whether the cluster has real workloads: others use it, and it is not marked as disposable.
-func inUse(what *candidate.Description) bool { return what.Careful && !what.Disposable }
+func Disruptive(reason string) Option { return func(d *Declaration) { d.Disruptive = reason } }
 
 // InUse reports whether the cluster has real workloads. If so, the suite blocks any request that could affect them.
 func (cp *ControlPlane) InUse() bool {
-	what := setup.Candidate.Describe()
-	return inUse(&what)
-}
-
-// guarded reports whether writes that could provision a real load balancer must be blocked on this cluster.
-func guarded(what *candidate.Description) bool {
-	return inUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(candidate.DefaultClass))
+	what := harness.Active.Candidate.Describe()
+	return harness.InUse(&what)
 }
 
 // Guarded reports whether the suite blocks writes that could make a load balancer provider provision a load balancer.
-func (cp *ControlPlane) Guarded() bool { return guarded(new(setup.Candidate.Describe())) }
+func (cp *ControlPlane) Guarded() bool {
+	return harness.Guarded(new(harness.Active.Candidate.Describe()))
+}
 
 // ToleratesLongestNames reports whether it is safe to create a Service whose name and port name both have the maximum length.
 // Before 1.37, such a Service stops kube-proxy in nftables mode from syncing any Service.
@@ -47,16 +37,7 @@ func (n *Network) ToleratesLongestNames() bool { return toleratesLongestNames(&n
 
 func toleratesLongestNames(what *candidate.Description) bool {
 	proxy := &candidate.Description{Version: cmp.Or(what.DataPlane.Version, what.Version)}
-	return !inUse(what) && (what.ProxyMode != "nftables" || hasVersion(proxy, ">=1.37"))
-}
-
-func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
-
-func blockedAsUnsafeOutcome(reason string) result.Outcome {
-	if reason == hazard.LoadBalancer {
-		return result.Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancerReason, TestedBy: result.ByDisruptive}
-	}
-	return result.Outcome{State: verdict.LeftOut, Evidence: withheldBecause(reason), TestedBy: byDisposable}
+	return !harness.InUse(what) && (what.ProxyMode != "nftables" || harness.HasVersion(proxy, ">=1.37"))
 }
 
 // guard returns a transport that blocks requests that could harm other workloads. The first blocked request ends the check as not tested.
@@ -95,7 +76,9 @@ func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Servi
 }
 
 // RunLabels returns the labels by which `conformance cleanup` finds the cluster-scoped objects of this run.
-func RunLabels() map[string]string { return map[string]string{testobjects.RunLabel: setup.RunID} }
+func RunLabels() map[string]string {
+	return map[string]string{testobjects.RunLabel: harness.Active.RunID}
+}
 
 func (cp *ControlPlane) owns(namespace string) bool {
 	cp.mu.Lock()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // ServiceCIDRs is the path of the ServiceCIDR objects (KEP-1880).
@@ -30,7 +31,7 @@ func ServiceCIDR(name string, cidrs ...string) []byte {
 
 // ServiceCIDRPool returns the address ranges in which the check may add ServiceCIDRs. A dedicated API server gets an empty pool, which allows all.
 func (cp *ControlPlane) ServiceCIDRPool() candidate.ServiceCIDRPool {
-	if what := setup.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.lease.ServiceCIDRs()).String(), "") {
+	if what := harness.Active.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.lease.ServiceCIDRs()).String(), "") {
 		return what.ServiceCIDRPool
 	}
 	return candidate.ServiceCIDRPool{}

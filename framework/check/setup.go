@@ -1,83 +1,34 @@
 package check
 
 import (
-	"context"
-	"sync"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/result/bug"
-	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
-// Setup is everything that a run needs to know before its checks are declared.
-type Setup struct {
-	// Candidate is what is under test.
-	Candidate candidate.Candidate
-	// Sink receives every result; nil drops them (the Ginkgo report still tells passed from failed).
-	Sink result.Sink
-	// ReportSteps also sends it events with a Step.
-	ReportSteps bool
-	// ServiceCIDRs, if set, replace the ranges of every check that can be run on any range. An entry is one range or
-	// two joined by a comma (dual stack).
-	ServiceCIDRs []string
-	// OnlyServiceCIDRs leaves out checks that name other ranges and cannot be run on these: of an example of the documents, or of both families.
-	OnlyServiceCIDRs bool
-	// Slow includes checks that take long (filling a /16).
-	Slow bool
-	// Essential limits Slow to what decides a MUST: no slow check of a SHOULD or a MAY, and no larger samples.
-	Essential bool
-	// Smoke asks for small samples, even where no other check makes up for them.
-	Smoke bool
-	// Explore, if it is set, selects the checks with the option Exploring in place of all others, and is how long each searches.
-	Explore time.Duration
-	// Select decides which checks run; nil selects all.
-	Select func(Declaration) bool
-	// SelectRange decides on which of its ranges a selected check runs, "" being that of a check without; nil selects all.
-	SelectRange func(d Declaration, serviceCIDR string) bool
-	// Take is asked before each selected check starts, and says whether this process runs it. nil runs all.
-	Take func() bool
-	// Again are names of checks that run a second time; only these run. nil is the first attempt of all.
-	Again []string
-	// Round counts how often the workers were restarted. It keeps the namespaces of each round apart.
-	Round int
-	// Priorities, by DisplayName, replace the default order of the checks. The highest starts first.
-	Priorities map[string]int
-	// KnownBugs are the known deviations that are in force. Their Go type is not a stable API.
-	KnownBugs []bug.Known
-	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
-	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.
-	Failed func() []spec.ID
-	// Triggers adds to those that the checks of the run have found, and returns them all. Nil shares none. Its Go type is not a
-	// stable API.
-	Triggers func(add []verdict.Trigger) []verdict.Trigger
-	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
-	Context context.Context
-	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.
-	MaxWait time.Duration
-	// KeepFailed gives each check a namespace of its own, which stays if the check fails.
-	KeepFailed bool
-	// OnFailure, if set, is called once for a check that fails, while its objects exist. What it returns becomes evidence.
-	OnFailure func(ctx context.Context, check, namespace string, access candidate.Access) string
-	// Features are the features that the candidate claims; nil claims all.
-	Features []string
-	// Profiles are the profiles that the candidate claims, of which optional features are a part; nil claims all.
-	Profiles []spec.Profile
-	// RunID distinguishes the objects of this run, a DNS label of at most 10 characters; empty makes one.
-	RunID string
-	// Version is the version of the suite, for the User-Agent.
-	Version string
-	// Requests is how many of its last requests each result tells; 0 tells a few of a failure only.
-	Requests int
-	// Beside is set where other shards of the run may be at work on the same candidate. Numbers that checks name are
-	// then divided among the shards.
-	Beside candidate.Shard
+type (
+	// Setup is what a run must know before its checks are declared. Candidate is the implementation under test, and Sink
+	// receives each result. The other fields select checks, and state what the implementation claims.
+	Setup = harness.Setup
+	// Declaration is what is known of a check before it runs, such as its Name and its Requirements.
+	Declaration = harness.Declaration
+)
 
-	admission *candidate.Admission // of the candidate
-	ignored   []string             // see candidate.Description.Unserved
-	unserved  *sync.Map            // the optional paths that it does not serve, as keys
-	violated  *sync.Map            // the violations of invariants that this worker has reported
-	givenIPs  *sync.Map            // the addresses that FreeClusterIPs has given to its checks
-}
+// Configure sets up the checks, for programs that call ginkgo.RunSpecs themselves. Package gotest needs no such call.
+func Configure(s Setup) { harness.Configure(s) }
+
+// ConvergenceBound is how long a data plane may take to apply a change.
+const ConvergenceBound = harness.ConvergenceBound
+
+// Bounded applies --max-wait to a wait. It never lengthens a wait that is shorter than ConvergenceBound.
+func Bounded(within time.Duration) time.Duration { return harness.Bounded(within) }
+
+// ClaimsByName reports whether the implementation explicitly lists profile p among those that it supports.
+func ClaimsByName(p spec.Profile) bool { return harness.ClaimsByName(p) }
+
+// SlowAsked reports whether the running check may take minutes: the run includes slow checks, and is not limited to what the MUSTs need (Setup.Essential).
+func SlowAsked() bool { return harness.Active.Slow && !harness.Active.Essential }
+
+// SmokeAsked reports whether the run is a smoke test, in which time matters more than depth.
+func SmokeAsked() bool { return harness.Active.Smoke }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
@@ -30,10 +31,10 @@ const minStall = 2 * time.Second
 
 // meterHost returns a function that describes what the host has been short of since this call, or returns "".
 func meterHost() (shortage func() string) {
-	if setup.Candidate == nil || onVirtualClock() {
+	if harness.Active.Candidate == nil || harness.OnVirtualClock() {
 		return meter()
 	}
-	if setup.Candidate.Describe().Tier == "cluster" { // an existing cluster has CPUs of its own
+	if harness.Active.Candidate.Describe().Tier == "cluster" { // an existing cluster has CPUs of its own
 		return meter(memoryResource)
 	}
 	return meter(memoryResource, cpuResource)

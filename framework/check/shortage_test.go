@@ -8,6 +8,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -41,9 +42,9 @@ func TestShortage(t *testing.T) {
 // judgeCheck returns the result of a check of the given requirement that was in the state r when it ended.
 func judgeCheck(t *testing.T, id spec.ID, r *running, state types.SpecState) (got *result.Result) {
 	t.Helper()
-	sink := setup.Sink
-	defer func() { setup.Sink, current = sink, nil }()
-	setup.Sink = func(e result.Event) { got = e.Result }
+	sink := harness.Active.Sink
+	defer func() { harness.Active.Sink, current = sink, nil }()
+	harness.Active.Sink = func(e result.Event) { got = e.Result }
 	current, r.ctx, r.declared = r, t.Context(), &Declaration{Requirements: []spec.ID{id}}
 	judge(types.SpecReport{State: state, Failure: types.Failure{FailureNodeType: types.NodeTypeIt, Message: "not met within 1m0s"}})
 	return got

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -88,7 +89,7 @@ func (m subjectMatcher) FailureMessage(actual any) string {
 func (s *Subject) AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	switch {
-	case !setup.canTest(id):
+	case !harness.Active.CanTest(id):
 	case failure == "":
 		note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, id) })
 	default:

@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
@@ -38,7 +39,7 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 	t.Proxy = nil // a server without a kubeconfig is local, so no HTTP proxy applies
 	t.MaxIdleConnsPerHost = connectionsPerServer
 	t.IdleConnTimeout = 0 // keep idle connections open, because a new TLS handshake with a busy server is slow
-	t.TLSHandshakeTimeout = patiently(t.TLSHandshakeTimeout)
+	t.TLSHandshakeTimeout = harness.Patiently(t.TLSHandshakeTimeout)
 	t.TLSClientConfig = &tls.Config{InsecureSkipVerify: a.Insecure, MinVersion: tls.VersionTLS12} //nolint:gosec // Insecure is only for loopback servers that the suite started
 	if len(a.CA) > 0 {
 		t.TLSClientConfig.RootCAs = x509.NewCertPool()

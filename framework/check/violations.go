@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
@@ -105,7 +106,7 @@ func highestLevel(ids []spec.ID) int {
 // applies reports whether the implementation has the feature and the version that the violated rule is about.
 func (v *Violation) applies() bool {
 	rule := spec.Default().Get(v.Breaks[0])
-	return current != nil && (!spec.IsOptional(rule.Feature) || usable(rule.Feature)) && hasVersion(new(setup.Candidate.Describe()), rule.Versions)
+	return current != nil && (!spec.IsOptional(rule.Feature) || harness.Usable(rule.Feature)) && harness.HasVersion(new(harness.Active.Candidate.Describe()), rule.Versions)
 }
 
 // requirement returns the requirement to report, or "" if the violated ones do not apply to the implementation.
@@ -121,7 +122,7 @@ func (v *Violation) requirement() (best spec.ID) {
 		return 2 * bug.Level(id)
 	}
 	for _, id := range v.Breaks {
-		if setup.unclaimed(id) == "" && (best == "" || rank(id) > rank(best)) {
+		if harness.Active.Unclaimed(id) == "" && (best == "" || rank(id) > rank(best)) {
 			best = id
 		}
 	}
@@ -132,14 +133,14 @@ func (v *Violation) requirement() (best spec.ID) {
 // because --focus names another requirement of a generated check, or because only the proxy suite runs.
 func (v *Violation) isSelected() bool {
 	d := *current.declared
-	if slices.Contains(d.Requirements, v.requirement()) || setup.Select == nil {
+	if slices.Contains(d.Requirements, v.requirement()) || harness.Active.Select == nil {
 		return true
 	}
-	d.Requirements, d.mayFail = slices.Concat(d.Requirements, v.Breaks), nil
+	d.Requirements, d.MayFail = slices.Concat(d.Requirements, v.Breaks), nil
 	if d.Traffic {
 		d.Suite = string(spec.Default().Get(v.requirement()).Area)
 	}
-	return setup.Select(d)
+	return harness.Active.Select(d)
 }
 
 // Report records a violation returned by Trial as a failure of its requirement. The check continues.
@@ -206,14 +207,14 @@ func (m *invariants) isAlreadyReported(v *Violation) bool {
 // bug. Each worker process reports a bug only once, because otherwise one bug, such as a wrong default value, would fail every check.
 func (m *invariants) conclude() {
 	for _, v := range m.swapViolations(nil) {
-		if m.isAlreadyReported(&v) || !v.isSelected() || !current.declared.builtIn() {
+		if m.isAlreadyReported(&v) || !v.isSelected() || !current.declared.BuiltIn() {
 			continue
 		}
 		f := m.cp.findingForViolation(v)
 		facts := &f.Observations[0].Facts
 		facts.When, facts.Request, facts.Invariant = "", "", true // cleared because they depend on which check sees the bug first
-		if _, again := setup.violated.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.isUndisturbed() {
-			setup.violated.Store(fmt.Sprint(f.Requirement, *facts), true)
+		if _, again := harness.Learned().Violations.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.isUndisturbed() {
+			harness.Learned().Violations.Store(fmt.Sprint(f.Requirement, *facts), true)
 			recordFailureAndContinue(f)
 		}
 	}

@@ -15,9 +15,9 @@ import (
 	"sigs.k8s.io/e2e-framework/pkg/envconf"
 	"sigs.k8s.io/e2e-framework/pkg/features"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/gotest"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
@@ -64,7 +64,7 @@ func Features(t testing.TB, o Options) []features.Feature {
 	r := &sharedRun{options: o}
 	var all []features.Feature
 	for _, requirement := range spec.Default().Requirements {
-		requirementChecks := slices.DeleteFunc(slices.Clone(checks), func(d check.Declaration) bool { return !slices.Contains(d.Requirements, requirement.ID) })
+		requirementChecks := slices.DeleteFunc(slices.Clone(checks), func(d harness.Declaration) bool { return !slices.Contains(d.Requirements, requirement.ID) })
 		if len(requirementChecks) > 0 {
 			all = append(all, r.buildFeature(&requirement, requirementChecks))
 		}
@@ -85,7 +85,7 @@ type sharedRun struct {
 	err    error
 }
 
-func (r *sharedRun) buildFeature(requirement *spec.Requirement, checks []check.Declaration) features.Feature {
+func (r *sharedRun) buildFeature(requirement *spec.Requirement, checks []harness.Declaration) features.Feature {
 	id := requirement.ID
 	b := features.NewWithDescription(string(id), requirement.Statement).
 		WithLabel(LabelArea, string(requirement.Area)).WithLabel(LabelLevel, string(requirement.Level)).
@@ -148,7 +148,7 @@ func (r *sharedRun) runChecks(ctx context.Context, t *testing.T, config *envconf
 			o.OtherRanges = true
 		}
 		o.Focus, o.Skip = nil, nil // unlike a Focus, the flags do not ask for a result of every check that they select
-		for _, d := range check.All() {
+		for _, d := range harness.All() {
 			if !slices.Contains(names, d.Name) {
 				o.Skip = append(o.Skip, d.Name)
 			}

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -61,9 +61,9 @@ func Run(t testing.TB, c candidate.Candidate, o Options) *report.Report {
 
 // Checks returns the checks that the options select, in order of declaration. It fails if the selection contains an unknown name or matches
 // no check, or if the checks have already run in this process (check.ErrRunTwice). It is not safe for concurrent use.
-func (o *Options) Checks() (selected []check.Declaration, err error) {
-	if check.HasRun() {
-		return nil, check.ErrRunTwice
+func (o *Options) Checks() (selected []harness.Declaration, err error) {
+	if harness.HasRun() {
+		return nil, harness.ErrRunTwice
 	}
 	plan := o.Plan()
 	if err := o.Validate(plan); err != nil {

@@ -8,11 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
-
 	_ "github.com/service-conformance/conformance/suites/allocation"
 )
 
@@ -99,10 +98,10 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 	}
 
 	again := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, Options{Selection: selection}) })
-	if !again.calledFatal || !strings.Contains(again.output.String(), check.ErrRunTwice.Error()) {
+	if !again.calledFatal || !strings.Contains(again.output.String(), harness.ErrRunTwice.Error()) {
 		t.Errorf("a second run says %q", &again.output)
 	}
-	if second := runRecorded(t, func(tb testing.TB) { check.Run(tb.(*recordingTB), check.Setup{Candidate: candidate}) }); !second.failed {
+	if second := runRecorded(t, func(tb testing.TB) { harness.Run(tb.(*recordingTB), harness.Setup{Candidate: candidate}) }); !second.failed {
 		t.Error("a second check.Run does not fail")
 	}
 }

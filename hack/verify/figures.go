@@ -5,10 +5,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/service-conformance/conformance/internal/run/runner"
-
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
@@ -28,6 +27,6 @@ func pageWithFigures(pagePath string) (string, error) {
 	checked := len(runner.ChecksByRequirement())
 	figures := fmt.Sprintf("The specification has **%d requirements**. **%d checks** test %d of them, and the others state why they have no check.\n"+
 		"The checks are themselves tested against **%d faults**, deliberate bugs in the reference.\n",
-		len(spec.Default().Requirements), len(check.All()), checked, len(fault.All()))
+		len(spec.Default().Requirements), len(harness.All()), checked, len(fault.All()))
 	return before + figuresStartMarker + figures + figuresEndMarker + after, nil
 }

@@ -12,15 +12,14 @@ import (
 	"os"
 	"slices"
 
-	"github.com/service-conformance/conformance/internal/catalogue/checkid"
-	"github.com/service-conformance/conformance/internal/run/runner"
-
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential"
 	"github.com/service-conformance/conformance/internal/selfcheck/parity"
 	"github.com/service-conformance/conformance/internal/selfcheck/publicbugs"
@@ -39,7 +38,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	fmt.Printf("%d requirements, %d checks and %d faults agree\n", len(spec.Default().Requirements), len(check.All()), len(fault.All()))
+	fmt.Printf("%d requirements, %d checks and %d faults agree\n", len(spec.Default().Requirements), len(harness.All()), len(fault.All()))
 	missing := spec.Untranslated()
 	for _, language := range slices.Sorted(maps.Keys(missing)) {
 		fmt.Printf("%d statements have no translation into %s and are shown in English: %v\n", len(missing[language]), language, missing[language])
@@ -75,7 +74,7 @@ func generatedFiles() (map[string]string, error) {
 	readme, readmeErr := pageWithFigures("README.md")
 	cases, casesErr := differential.Recorded()
 	mapping, mappingErr := parity.Load()
-	indexName, index, indexErr := catalogues.Generate(fixtures.Files, check.Plan(check.All()).Index())
+	indexName, index, indexErr := catalogues.Generate(fixtures.Files, harness.Plan(harness.All()).Index())
 	if err := errors.Join(readmeErr, casesErr, mappingErr, indexErr); err != nil {
 		return nil, err
 	}
@@ -100,7 +99,7 @@ func writeCheckNames(names checkid.List) error {
 }
 
 func allCheckNames() (names []string) {
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		names = append(names, d.Name)
 	}
 	return names
@@ -113,7 +112,7 @@ func findInconsistencies(stable checkid.List) (problems []error) {
 		problems = append(problems, err)
 	}
 	names := map[string]string{}
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		if first, ok := names[d.Name]; ok {
 			bad("%s: a check with this name already exists at %s: %s", d.Location, first, d.Name)
 		}

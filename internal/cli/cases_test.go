@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -87,7 +87,7 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 					t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 				}
 			}
-			omitted := check.Omissions(&r.Candidate)
+			omitted := harness.Omissions(&r.Candidate)
 			for _, o := range omitted {
 				if !slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return slices.Contains(c.Omitted, o) }) {
 					t.Errorf("no check says that it left out %s", o.Path)

@@ -17,9 +17,9 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/result"
@@ -154,7 +154,7 @@ func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 // The capabilities that a check requires determine whether it is out of scope for certification. The reason in its result does not.
 func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	var results []result.Result
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		if id := d.Requirements[0]; id == spec.AllocRecordSurvivesRestart || id == spec.APIPortNamesUnique {
 			results = append(results, result.Result{Suite: d.Suite, Check: d.Name, Requirements: d.Requirements, Verdict: result.NotJudged, Reason: "it needs the lab"})
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
@@ -70,7 +70,7 @@ func selectedChecksFinding(p *pipeline.Plan, desc *candidate.Description) prefli
 	if desc != nil {
 		runnable = p.Runnable(desc).Runs()
 	} else {
-		runnable = slices.DeleteFunc(slices.Clone(p.Declarations), func(d check.Declaration) bool { return d.Slow && !p.Slow }).Runs()
+		runnable = slices.DeleteFunc(slices.Clone(p.Declarations), func(d harness.Declaration) bool { return d.Slow && !p.Slow }).Runs()
 	}
 	return newFinding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnable), nil)
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
@@ -17,7 +17,7 @@ func TestExploringPassesTheReferenceInPart(t *testing.T) {
 	expectExit(t, dir, 0, "run --explore 1ms --seed 1")
 	r := openDefaultReport(t, dir)
 	for _, c := range r.Checks {
-		if c.Verdict != result.Conformant || slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == c.Check }) {
+		if c.Verdict != result.Conformant || slices.ContainsFunc(harness.All(), func(d harness.Declaration) bool { return d.Name == c.Check }) {
 			t.Errorf("%s is %s, or is in the catalogue", c.Check, c.Verdict)
 		}
 	}

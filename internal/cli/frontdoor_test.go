@@ -14,8 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
@@ -64,7 +64,7 @@ func TestTheHelpIsShortAndEveryFlagIsInATopic(t *testing.T) {
 func TestListShowsWhatARunTests(t *testing.T) {
 	t.Parallel()
 	selection := []string{"--focus", "api-port-*,api-dry-run-*", "--skip", "api-port-names-unique", "--feature=-DryRun"}
-	var listed []check.Declaration
+	var listed []harness.Declaration
 	if err := json.Unmarshal([]byte(runInProcess(t, append([]string{"list", "-o", "json"}, selection...)...)), &listed); err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestListShowsWhatARunTests(t *testing.T) {
 	}
 	excluded := 0
 	for _, c := range r.Checks {
-		isListed := slices.ContainsFunc(listed, func(d check.Declaration) bool { return d.Name == c.Check })
+		isListed := slices.ContainsFunc(listed, func(d harness.Declaration) bool { return d.Name == c.Check })
 		if spec.Default().Get(c.Requirements[0]).Feature == "DryRun" {
 			excluded++
 			if isListed || c.Verdict != result.NotApplicable {

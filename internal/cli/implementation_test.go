@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference"
@@ -94,7 +94,7 @@ func TestPartsAreNamedByThemselves(t *testing.T) {
 func TestAFileCanClaimEverySuiteThatHasChecks(t *testing.T) {
 	suites := map[string]bool{}
 	runner.Plan(runner.Selection{})
-	for _, d := range check.Declarations() {
+	for _, d := range harness.Declarations() {
 		suites[d.Suite] = true
 	}
 	if got := slices.Sorted(maps.Keys(suites)); !slices.Equal(got, suiteNames) {

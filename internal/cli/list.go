@@ -7,13 +7,12 @@ import (
 	"slices"
 	"text/tabwriter"
 
-	"github.com/service-conformance/conformance/internal/catalogue/checkid"
-	"github.com/service-conformance/conformance/internal/run/runner"
-
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 func newList() *cobra.Command {
@@ -50,11 +49,11 @@ implementation lacks what they need, and the slow ones on a real server unless i
 				if err := w.Flush(); err != nil {
 					return err
 				}
-				fmt.Fprintf(out, "%d requirements, %d of them tested by %d checks\n", len(catalogue.Requirements), withChecks, len(check.All()))
+				fmt.Fprintf(out, "%d requirements, %d of them tested by %d checks\n", len(catalogue.Requirements), withChecks, len(harness.All()))
 			case "json":
 				type row struct {
 					spec.Requirement
-					Checks []check.Declaration `json:"checks"`
+					Checks []harness.Declaration `json:"checks"`
 				}
 				rows := []row{}
 				for _, r := range catalogue.Requirements {
@@ -90,7 +89,7 @@ func (f *runFlags) listSelectedChecks(out io.Writer, format string) error {
 		return err
 	}
 	claimed := p.Claimed(p.Declarations)
-	checks := slices.DeleteFunc(p.Declarations.Selected(), func(d check.Declaration) bool {
+	checks := slices.DeleteFunc(p.Declarations.Selected(), func(d harness.Declaration) bool {
 		usable := len(p.Features) == 0 || slices.Contains(p.Features, spec.Default().Get(d.Requirements[0]).Feature)
 		return !usable || !slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return claimed[id] })
 	})

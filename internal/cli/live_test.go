@@ -12,8 +12,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -157,10 +157,10 @@ func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 
 func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
 	t.Parallel()
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		for _, name := range []string{d.Name, checkid.JUnitName(d.Name)} {
 			s := runner.Selection{Focus: splitCheckPatterns([]string{result.DisplayName(name, "10.96.0.0/16,fd00::/112")})}
-			if len(s.Focus) != 1 || s.Divided([]check.Declaration{d}) != 1 {
+			if len(s.Focus) != 1 || s.Divided([]harness.Declaration{d}) != 1 {
 				t.Errorf("%q selects %q", name, s.Focus)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // otherwise a test in a pod could run against its own cluster
 	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // never use the developer's cluster
 	os.Setenv(programs.SourcesVariable, "off")                                        // no test may contact the real download hosts
-	check.All()                                                                       // fill the cache of checks now, because the first call is not safe for concurrent use
+	harness.All()                                                                     // fill the cache of checks now, because the first call is not safe for concurrent use
 	if digest, err := executableDigest(); err == nil {
 		os.Setenv(programDigestEnvVar, digest)
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
@@ -27,7 +27,7 @@ func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, open
 	clusters, err := openClusters(clusterrun.Options{
 		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir, Bundle: f.bundle,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: redact.Writer{Out: os.Stderr}, Terminal: p.Terminal,
-		Runnable:  func(u *schedule.Unit) check.Plan { return p.Runnable(new(predictedDescription(new(u.Options())))) },
+		Runnable:  func(u *schedule.Unit) harness.Plan { return p.Runnable(new(predictedDescription(new(u.Options())))) },
 		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(extraFlags, c) },
 	})
 	if broken := (*clusterrun.BrokenError)(nil); errors.As(err, &broken) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
@@ -73,9 +73,9 @@ func TestASmokeRunTouchesEveryBehaviorAndSaysWhatComesNext(t *testing.T) {
 	if code != 0 || strings.Count(stdout, "passed in part") != 6 || !strings.Contains(stdout, "run --quick next") || !strings.Contains(stdout, "partial run (--smoke)") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		// The affinity checks take over a minute, so --smoke may omit them.
-		if d.IsFirstSlice() && !strings.HasPrefix(d.Name, "proxy-affinity-") && !slices.Contains(durations.FirstPass(), d.Name) {
+		if d.FirstSlice && !strings.HasPrefix(d.Name, "proxy-affinity-") && !slices.Contains(durations.FirstPass(), d.Name) {
 			t.Errorf("the first pass lacks %q", d.Name)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/quick"
@@ -42,7 +42,7 @@ func splitCheckPatterns(given []string) (patterns []string) {
 func isTitleWithCommas(pattern string) bool {
 	matchesNothing := func(p string) bool {
 		p = checkid.Resolve(strings.TrimSpace(p))
-		return p != "" && (&runner.Selection{Focus: []string{p}}).Validate(check.All()) != nil
+		return p != "" && (&runner.Selection{Focus: []string{p}}).Validate(harness.All()) != nil
 	}
 	return strings.Contains(pattern, ", ") && !matchesNothing(pattern) && slices.ContainsFunc(strings.Split(pattern, ","), matchesNothing)
 }
@@ -88,7 +88,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		}
 	}
 	for _, s := range f.cluster.checkClassesToRun {
-		c.Sharing = append(c.Sharing, check.Sharing(s))
+		c.Sharing = append(c.Sharing, harness.Sharing(s))
 	}
 	if f.Tier == tierReference && len(f.reference.faults) == 0 && f.Explore == 0 && !f.flagSet.Changed("slow") {
 		c.Slow = true // slow checks take only seconds on the reference

@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
@@ -249,7 +249,7 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		o.Faults = fault.All()
 	}
 	if all && f.findFaultPerCheck {
-		for _, d := range check.All() {
+		for _, d := range harness.All() {
 			o.CanFail = append(o.CanFail, d.Name)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -21,7 +21,7 @@ import (
 
 func TestEveryCheckIsInOneShard(t *testing.T) {
 	runner.Plan(runner.Selection{})
-	all := check.Declarations()
+	all := harness.Declarations()
 	for n := 1; n <= 50; n++ {
 		shards := runner.Divide(all, n)
 		sizes := make([]int, n)
@@ -41,7 +41,7 @@ func TestEveryCheckIsInOneShard(t *testing.T) {
 func plannedRuns(s runner.Selection) (results map[string]int, others []string) {
 	runner.Plan(s)
 	results = map[string]int{}
-	for _, d := range check.Declarations() {
+	for _, d := range harness.Declarations() {
 		if d.Runs > 0 {
 			results[d.Name] = d.Runs
 		}

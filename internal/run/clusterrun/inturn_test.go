@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
@@ -132,7 +132,7 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 	var units []schedule.Unit
 	for i, seconds := range []int{1000, 500, 50, 50, 50} {
-		units = append(units, schedule.Unit{CarriesTraffic: true, Items: []durations.Item{{Declaration: &check.Declaration{Traffic: i == 0}, Time: time.Duration(seconds) * time.Second}}})
+		units = append(units, schedule.Unit{CarriesTraffic: true, Items: []durations.Item{{Declaration: &harness.Declaration{Traffic: i == 0}, Time: time.Duration(seconds) * time.Second}}})
 	}
 	creation := durations.Creation(1)
 	for m, want := range map[schedule.Machine]time.Duration{
@@ -154,7 +154,7 @@ func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 func TestTheNextClusterStartsOnceChecksRunOneAtATime(t *testing.T) {
 	units := []schedule.Unit{{CarriesTraffic: true}, {}}
 	for i, name := range []string{"a", "b", "c", "d", "e"} {
-		units[0].Items = append(units[0].Items, durations.Item{Declaration: &check.Declaration{Name: name, Traffic: true}, Serial: i > 2})
+		units[0].Items = append(units[0].Items, durations.Item{Declaration: &harness.Declaration{Name: name, Traffic: true}, Serial: i > 2})
 	}
 	for clusters, want := range map[int]time.Duration{2: 2 * time.Minute, 1: 5 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {

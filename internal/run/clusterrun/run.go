@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/anonymize"
@@ -37,7 +37,7 @@ type Options struct {
 	Keep      bool
 	Selection runner.Selection
 	// Runnable, if set, predicts which selected checks a kind cluster can run, to show progress before the cluster is ready.
-	Runnable func(*schedule.Unit) check.Plan
+	Runnable func(*schedule.Unit) harness.Plan
 	// Traffic means that some selected checks send traffic.
 	Traffic bool
 	// AgentImage is the image of the test pods. If it is empty, an image is built for kind clusters.

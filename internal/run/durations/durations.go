@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
@@ -52,7 +52,7 @@ func Creation(nodes int) time.Duration { return time.Duration(13+13*nodes) * tim
 
 // Item is one check on one Service CIDR.
 type Item struct {
-	*check.Declaration
+	*harness.Declaration
 	// ServiceCIDR is empty for a check that does not ask for a specific one.
 	ServiceCIDR string
 	// Time is the time that the item is expected to add to its cluster's run, given that checks run concurrently.
@@ -91,15 +91,15 @@ func Items(s runner.Selection) (items []Item) {
 	own := strings.Join(s.ServiceCIDRs, "")
 	for d, cidr := range s.Each() {
 		defines := slices.ContainsFunc(sixbehaviors.All(), func(b sixbehaviors.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
-		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != check.OtherServer || cidr == smallestBandedCIDR)}
+		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != harness.OtherServer || cidr == smallestBandedCIDR)}
 		item.Serial = d.SerialOn(cidr, own)
-		if d.SharingOn(cidr, own) == check.OtherServer {
+		if d.SharingOn(cidr, own) == harness.OtherServer {
 			_, nodePorts := d.Ranges()
 			item.Server = cidr + " " + nodePorts
 		}
 		if !d.Slow || s.Slow {
 			item.Alone, item.Time = expectedDurations(d, cidr, own, s.Slow, s.Essential)
-			if long, _ := d.Scheduling(); long && recordedDurations()[checkid.Of(d.Name)] == nil {
+			if d.Long && recordedDurations()[checkid.Of(d.Name)] == nil {
 				item.Alone = 3 * time.Minute // the check is marked as long but has no recorded duration: assume the worst, so that it starts early
 			}
 		}
@@ -108,7 +108,7 @@ func Items(s runner.Selection) (items []Item) {
 	return items
 }
 
-func expectedDurations(d *check.Declaration, cidr, own string, slow, essential bool) (alone, added time.Duration) {
+func expectedDurations(d *harness.Declaration, cidr, own string, slow, essential bool) (alone, added time.Duration) {
 	took, overlap := defaultAPIDuration, time.Duration(apiCheckConcurrency)
 	if d.Traffic {
 		took, overlap = defaultTrafficDuration, trafficCheckConcurrency

@@ -37,7 +37,7 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 	}
 	left := firstPassBudget
 	for _, i := range items {
-		left -= i.Cost() * time.Duration(boolToInt(i.IsFirstSlice()))
+		left -= i.Cost() * time.Duration(boolToInt(i.FirstSlice))
 	}
 	for len(items) > 0 {
 		best := slices.MaxFunc(items, func(a, b Item) int {
@@ -45,15 +45,15 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 		})
 		items = slices.DeleteFunc(items, func(i Item) bool {
 			if i.Name == best.Name {
-				left -= cost(i) * time.Duration(boolToInt(!i.IsFirstSlice()))
+				left -= cost(i) * time.Duration(boolToInt(!i.FirstSlice))
 				startedServers[i.Server] = i.Server != ""
 			}
 			return i.Name == best.Name
 		})
-		if left >= 0 || best.IsFirstSlice() {
+		if left >= 0 || best.FirstSlice {
 			names = append(names, best.Name)
 		}
-		items = slices.DeleteFunc(items, func(i Item) bool { return left < 0 && !i.IsFirstSlice() })
+		items = slices.DeleteFunc(items, func(i Item) bool { return left < 0 && !i.FirstSlice })
 	}
 	return names
 })
@@ -73,7 +73,7 @@ func scoreChecks(items []Item) map[string]float64 {
 		id := checkid.Of(i.Name)
 		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
 		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
-			behaviors[i.Name], worth[i.Name] = sixbehaviors.Of(i.CanFail()[k]), n+max(baseScoreBonus, firstGeneratedCheckBonus*float64(boolToInt(i.IsFirstSlice())))
+			behaviors[i.Name], worth[i.Name] = sixbehaviors.Of(i.CanFail()[k]), n+max(baseScoreBonus, firstGeneratedCheckBonus*float64(boolToInt(i.FirstSlice)))
 			totals[behaviors[i.Name]] += worth[i.Name]
 		}
 	}

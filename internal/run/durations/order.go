@@ -89,7 +89,7 @@ func (o Order) groupIntoQueues(items []Item) (all []*checkQueue) {
 		if item.Serial {
 			continue
 		}
-		long, _ := item.Scheduling()
+		long := item.Long
 		name, size := cmp.Or(item.Server, item.Key()), 1
 		if item.OwnNodes() > 0 && o.SpareNodes > 0 {
 			name, size = "spare nodes", o.SpareNodes
@@ -115,7 +115,7 @@ func (o Order) groupIntoQueues(items []Item) (all []*checkQueue) {
 
 // resourcesNeeded returns how many of the queue's servers or nodes a check occupies.
 func (q *checkQueue) resourcesNeeded(i Item) int {
-	_, exclusive := i.Scheduling()
+	exclusive := i.Exclusive
 	return min(max(i.OwnNodes(), boolToInt(exclusive)), len(q.freeAt))
 }
 

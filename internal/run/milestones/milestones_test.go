@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
 func TestABehaviorIsAnnouncedOnceForAllClusters(t *testing.T) {
 	ids := []spec.ID{spec.AllocUpperBandFirst}
-	item := durations.Item{Declaration: &check.Declaration{Name: "a", Requirements: ids}}
+	item := durations.Item{Declaration: &harness.Declaration{Name: "a", Requirements: ids}}
 	passed, skipped, failed := Result{Key: "a", Tested: true}, Result{Key: "a"}, Result{Key: "a", Tested: true, Failed: ids}
 	for _, c := range []struct {
 		first, second Result
@@ -35,7 +35,7 @@ func TestABehaviorIsAnnouncedOnceForAllClusters(t *testing.T) {
 }
 
 func TestABehaviorIsNotOKWithoutACheckThatDefinesIt(t *testing.T) {
-	l := New([]durations.Item{{Declaration: &check.Declaration{Name: "a", Requirements: []spec.ID{spec.AllocDynamicSkipsStatic}}}})
+	l := New([]durations.Item{{Declaration: &harness.Declaration{Name: "a", Requirements: []spec.ID{spec.AllocDynamicSkipsStatic}}}})
 	if !slices.ContainsFunc(l.behaviors, func(b *behaviorProgress) bool { return len(b.pendingRuns) > 0 }) {
 		t.Fatal("the requirement belongs to no behavior")
 	}

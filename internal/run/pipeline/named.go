@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
@@ -31,7 +31,7 @@ func (p *Plan) emptySelectionErrors() (problems []error) {
 }
 
 // whyNoCheckRuns returns an error that names the option that excludes every check of s. It returns nil if a check runs, or if that option is --skip.
-func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) error {
+func (p *Plan) whyNoCheckRuns(s runner.Selection, running []harness.Declaration) error {
 	if slices.ContainsFunc(running, s.Selects) {
 		return nil
 	}
@@ -45,11 +45,11 @@ func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) e
 		return nil
 	}
 	// emptiedBy keeps only the checks whose value is in the allowed list, and reports whether no check is left. An empty list allows every value.
-	emptiedBy := func(allowed []string, value func(check.Declaration) string) bool {
-		checks = slices.DeleteFunc(checks, func(d check.Declaration) bool { return len(allowed) > 0 && !slices.Contains(allowed, value(d)) })
+	emptiedBy := func(allowed []string, value func(harness.Declaration) string) bool {
+		checks = slices.DeleteFunc(checks, func(d harness.Declaration) bool { return len(allowed) > 0 && !slices.Contains(allowed, value(d)) })
 		return len(checks) == 0
 	}
-	suite, name := func(d check.Declaration) string { return d.Suite }, func(d check.Declaration) string { return d.Name }
+	suite, name := func(d harness.Declaration) string { return d.Suite }, func(d harness.Declaration) string { return d.Name }
 	shortRun := "--quick"
 	if p.Smoke {
 		shortRun = "--smoke"
@@ -68,7 +68,7 @@ func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) e
 
 // shortPattern returns a check's short ID if pattern is its full name. Any other pattern is returned unchanged.
 func shortPattern(pattern string) string {
-	if slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == pattern }) {
+	if slices.ContainsFunc(harness.All(), func(d harness.Declaration) bool { return d.Name == pattern }) {
 		return checkid.Of(pattern)
 	}
 	return pattern

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -20,7 +21,7 @@ import (
 type Plan struct {
 	Config
 	// Declarations lists all checks, each with the number of times that the run selects it.
-	Declarations check.Plan
+	Declarations harness.Plan
 	// Checks is the number of results that the run will have.
 	Checks int
 	// Traffic is true if a check in any shard, not only this one, sends traffic, because all shards must set up the same environment.
@@ -30,7 +31,7 @@ type Plan struct {
 	// Dropped holds an error for each --focus or --suite value of a rerun that selects no check. Outside a rerun, NewPlan fails instead.
 	Dropped []error
 	// Placed yields each check and the Service CIDR shown in its result. It is set only if the checks have been assigned to clusters in advance.
-	Placed iter.Seq2[*check.Declaration, string]
+	Placed iter.Seq2[*harness.Declaration, string]
 
 	resumedResults        []result.Result
 	expectations          report.Expectations
@@ -50,7 +51,7 @@ func NewPlan(c Config) (*Plan, error) {
 	if p.Seed == 0 {
 		p.Seed = p.NewSeed()
 	}
-	if err := p.Validate(check.All()); err != nil {
+	if err := p.Validate(harness.All()); err != nil {
 		return nil, err
 	}
 	p.Count()
@@ -71,7 +72,7 @@ func NewPlan(c Config) (*Plan, error) {
 }
 
 func allChecksExcept(names []string) (others []string) {
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		if !slices.Contains(names, d.Name) {
 			others = append(others, d.Name)
 		}
@@ -81,7 +82,7 @@ func allChecksExcept(names []string) (others []string) {
 
 // Count recomputes Declarations, Checks and Traffic from the selection. Call it again after changing the selection.
 func (p *Plan) Count() {
-	p.Traffic = slices.ContainsFunc(p.planOfAllShards().Selected(), func(d check.Declaration) bool { return d.Traffic })
+	p.Traffic = slices.ContainsFunc(p.planOfAllShards().Selected(), func(d harness.Declaration) bool { return d.Traffic })
 	p.Declarations = p.Plan()
 	p.Checks = p.Declarations.Runs()
 	p.otherCIDRRequirements = nil
@@ -92,7 +93,7 @@ func (p *Plan) Count() {
 	}
 }
 
-func (p *Plan) planOfAllShards() check.Plan {
+func (p *Plan) planOfAllShards() harness.Plan {
 	s := p.Selection
 	s.Shard = candidate.Shard{}
 	return s.Plan()

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 )
 
@@ -65,7 +66,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 }
 
 func (p *Plan) probeAdmission(ctx context.Context, c candidate.Candidate) *candidate.Admission {
-	onlyTraffic := !slices.ContainsFunc(p.Declarations, func(d check.Declaration) bool { return d.Runs > 0 && !d.Traffic })
+	onlyTraffic := !slices.ContainsFunc(p.Declarations, func(d harness.Declaration) bool { return d.Runs > 0 && !d.Traffic })
 	found, accepted, err := check.FindAdmission(ctx, c, onlyTraffic)
 	if err != nil {
 		fmt.Fprintf(p.Out, "warning: cannot determine how admission control treats Services: %v\n", err)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
-func checkNameSet(checks check.Plan) map[string]bool {
+func checkNameSet(checks harness.Plan) map[string]bool {
 	names := map[string]bool{}
 	for i := range checks {
 		names[checks[i].Name] = true

@@ -3,7 +3,7 @@ package pipeline
 import (
 	"iter"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -19,7 +19,7 @@ func (p *Plan) Undecided(cause error) *report.Report {
 
 // Undecided returns the report of a cluster on which no check could run. Each check is inconclusive for the given reason. It comes with the Service CIDR that
 // it would have run on, which is part of its JUnit name. If knownCIDR is false, a check that would have used the cluster's CIDR gets a single result without one.
-func Undecided(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, reason string) *report.Report {
+func Undecided(checks iter.Seq2[*harness.Declaration, string], knownCIDR bool, reason string) *report.Report {
 	var results []result.Result
 	for d, cidr := range checks {
 		if fixed, _ := d.Ranges(); !fixed && !knownCIDR {

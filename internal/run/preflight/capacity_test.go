@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
@@ -16,8 +16,8 @@ import (
 func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 	traffic, api := schedule.Unit{CarriesTraffic: true, Cluster: kindcluster.Options{Workers: 5}}, schedule.Unit{}
 	for i := range 30 {
-		traffic.Items = append(traffic.Items, durations.Item{Declaration: &check.Declaration{Traffic: true}})
-		api.Items = append(api.Items, durations.Item{Declaration: &check.Declaration{}, Server: strconv.Itoa(i)})
+		traffic.Items = append(traffic.Items, durations.Item{Declaration: &harness.Declaration{Traffic: true}})
+		api.Items = append(api.Items, durations.Item{Declaration: &harness.Declaration{}, Server: strconv.Itoa(i)})
 	}
 	desktop := (&kindHost{Info: containerengine.Info{Kernel: "linuxkit", CPUs: 1, Memory: 8 << 30}, isRemote: true}).capacity()
 	if t.Setenv("GOMAXPROCS", ""); desktop.Cores() != 1 || !desktop.Remote() {
@@ -48,7 +48,7 @@ func TestWhichRunsFitAnInotifyLimit(t *testing.T) {
 	cluster := func(workers, traffic int) schedule.Unit {
 		u := schedule.Unit{CarriesTraffic: true, Cluster: kindcluster.Options{Workers: workers}}
 		for i := range traffic + 30 {
-			u.Items = append(u.Items, durations.Item{Declaration: &check.Declaration{Traffic: i < traffic}, Server: strconv.Itoa(i)})
+			u.Items = append(u.Items, durations.Item{Declaration: &harness.Declaration{Traffic: i < traffic}, Server: strconv.Itoa(i)})
 		}
 		return u
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
 
@@ -112,7 +112,7 @@ func checkExternalClient(ctx context.Context, c *cluster.Cluster) []Finding {
 		client.Detail = fmt.Sprintf("%s, which the nodes see at %v", c.ExternalClientName(), sources)
 	}
 	findings, what := []Finding{client}, c.Describe()
-	for _, o := range check.Omissions(&what) {
+	for _, o := range harness.Omissions(&what) {
 		findings = append(findings, Finding{Name: "left out", Detail: fmt.Sprintf("%s (%s); to test that, use %s", o.Path, o.Reason, o.TestedBy)})
 	}
 	return findings

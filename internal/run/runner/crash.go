@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -174,7 +174,7 @@ func (r *batchRun) crashResult() result.Event {
 		e.Result = r.pendingResults[0].Result
 	}
 	result := e.Result
-	for _, d := range check.Declarations() { // a worker that was stopped may not have sent a result
+	for _, d := range harness.Declarations() { // a worker that was stopped may not have sent a result
 		if d.Name == e.Check {
 			result.Suite, result.Title, result.Requirements, result.Location = d.Suite, d.Title, d.Requirements, d.Location
 		}

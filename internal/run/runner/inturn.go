@@ -5,7 +5,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -24,16 +24,16 @@ func InTurn(ctx context.Context, turns []Turn) {
 	silence()
 	suite, reporter := ginkgo.GinkgoConfiguration()
 	configure(&suite, turns[0].Seed)
-	setups := make([]check.Setup, len(turns))
+	setups := make([]harness.Setup, len(turns))
 	for i, t := range turns {
 		s := t.setup(t.Candidate, t.Sink, t.RunID, t.Version)
 		s.Context, s.Take = ctx, t.Take
 		if t.Only != nil {
-			s.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
+			s.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
 				return t.Only[result.DisplayName(d.Name, serviceCIDR)]
 			}
 		}
 		setups[i] = s
 	}
-	check.RunInTurn(&harness{}, setups, suite, reporter)
+	harness.RunInTurn(&noTest{}, setups, suite, reporter)
 }

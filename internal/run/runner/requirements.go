@@ -1,14 +1,14 @@
 package runner
 
 import (
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // ChecksByRequirement returns the declared checks of each requirement.
-func ChecksByRequirement() map[spec.ID][]check.Declaration {
-	byID := map[spec.ID][]check.Declaration{}
-	for _, d := range check.All() {
+func ChecksByRequirement() map[spec.ID][]harness.Declaration {
+	byID := map[spec.ID][]harness.Declaration{}
+	for _, d := range harness.All() {
 		for _, id := range d.Requirements {
 			byID[id] = append(byID[id], d)
 		}

@@ -22,10 +22,10 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -59,7 +59,7 @@ type Selection struct {
 	// ServiceCIDRs replace the ranges of the checks that run on any range.
 	ServiceCIDRs []string `json:"serviceCIDRs,omitempty"`
 	// Sharing selects checks by what they need of a cluster whose range is the only one of ServiceCIDRs; empty selects all.
-	Sharing []check.Sharing `json:"sharing,omitempty"`
+	Sharing []harness.Sharing `json:"sharing,omitempty"`
 	// Elsewhere are ranges of other clusters that share the work: what has such a range for itself runs there.
 	Elsewhere []string `json:"elsewhere,omitempty"`
 	// OtherRanges also runs checks that Focus selects and that name other ranges than ServiceCIDRs.
@@ -133,7 +133,7 @@ func (s *Selection) claim() *verdict.Claim {
 }
 
 // Claimed are the requirements that the candidate claims and that a check decides.
-func (s *Selection) Claimed(declarations []check.Declaration) map[spec.ID]bool {
+func (s *Selection) Claimed(declarations []harness.Declaration) map[spec.ID]bool {
 	claimed := map[spec.ID]bool{}
 	for _, d := range declarations {
 		if len(s.ClaimedSuites) > 0 && !slices.Contains(s.ClaimedSuites, d.Suite) {
@@ -149,7 +149,7 @@ func (s *Selection) Claimed(declarations []check.Declaration) map[spec.ID]bool {
 }
 
 // Unasked are the requirements that the candidate claims and of which this selection has no check run, sorted. What the other shards judge is not among them.
-func (s *Selection) Unasked(declarations []check.Declaration) (ids []spec.ID) {
+func (s *Selection) Unasked(declarations []harness.Declaration) (ids []spec.ID) {
 	asked := map[spec.ID]bool{}
 	for _, d := range declarations {
 		if !s.selects(d) || d.OtherRanges {
@@ -175,7 +175,7 @@ const (
 )
 
 // Validate finds names in the selection that mean nothing. declarations are all checks.
-func (s *Selection) Validate(declarations []check.Declaration) error {
+func (s *Selection) Validate(declarations []harness.Declaration) error {
 	var problems []error
 	suites, features := map[string]bool{}, map[string]bool{}
 	for _, d := range declarations {
@@ -208,7 +208,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		}
 		matches := spec.Glob(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
-			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return matches(d.Name) })
+			slices.ContainsFunc(declarations, func(d harness.Declaration) bool { return matches(d.Name) })
 		if !known && sixbehaviors.Named(f) == nil {
 			problems = append(problems, fmt.Errorf("no requirement and no check matches %q%s; `conformance list` shows them", f, meant(f)))
 		}
@@ -231,9 +231,9 @@ func sortedKeys(m map[string]bool) string {
 }
 
 // Selects reports whether the suites, Focus and Skip admit a check. Unlike Plan, it ignores the Service CIDRs and the shard.
-func (s *Selection) Selects(d check.Declaration) bool { return s.selects(d) }
+func (s *Selection) Selects(d harness.Declaration) bool { return s.selects(d) }
 
-func (s *Selection) selects(d check.Declaration) bool {
+func (s *Selection) selects(d harness.Declaration) bool {
 	for _, suites := range [][]string{s.Suites, s.ClaimedSuites} {
 		if len(suites) > 0 && !slices.Contains(suites, d.Suite) {
 			return false
@@ -243,7 +243,7 @@ func (s *Selection) selects(d check.Declaration) bool {
 }
 
 // matchAny reports whether one of the patterns matches the check's name, a behavior that it tests, or one of the requirements.
-func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bool {
+func matchAny(patterns []string, d harness.Declaration, requirements []spec.ID) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		if strings.Contains(p, ":") && !strings.Contains(p, "*") && !strings.Contains(p, "?") { // --quick selects hundreds of checks by name
 			return p == d.Name
@@ -259,8 +259,8 @@ func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bo
 	})
 }
 
-func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, version string) check.Setup {
-	setup := check.Setup{
+func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, version string) harness.Setup {
+	setup := harness.Setup{
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
@@ -270,8 +270,8 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 		setup.OnFailure = s.runOnFailure
 	}
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
-		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
-			if s.Done[result.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {
+		setup.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
+			if s.Done[result.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == harness.OwnRange {
 				return false
 			}
 			return len(s.Sharing) == 0 || slices.Contains(s.Sharing, d.SharingOn(serviceCIDR, strings.Join(s.ServiceCIDRs, "")))
@@ -279,7 +279,7 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 	}
 	if s.Shard.Of > 0 {
 		elsewhere := s.elsewhere(setup)
-		setup.Select = func(d check.Declaration) bool { return s.selects(d) && !elsewhere[d.Name] }
+		setup.Select = func(d harness.Declaration) bool { return s.selects(d) && !elsewhere[d.Name] }
 		if s.Beside {
 			setup.Beside = s.Shard
 		}
@@ -288,13 +288,13 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 }
 
 // Plan returns every check with how often this selection runs it.
-func (s *Selection) Plan() check.Plan {
+func (s *Selection) Plan() harness.Plan {
 	setup := s.setup(nil, nil, "", "")
 	return setup.Plan()
 }
 
 // Each is check.Setup.Each for this selection.
-func (s *Selection) Each() iter.Seq2[*check.Declaration, string] {
+func (s *Selection) Each() iter.Seq2[*harness.Declaration, string] {
 	setup := s.setup(nil, nil, "", "")
 	return setup.Each()
 }
@@ -306,13 +306,13 @@ func (s *Selection) Forecast(what *candidate.Description) []result.Result {
 }
 
 // Runnable returns the selected checks whose declared needs a candidate meets.
-func (s *Selection) Runnable(what *candidate.Description) check.Plan {
+func (s *Selection) Runnable(what *candidate.Description) harness.Plan {
 	setup := s.setup(nil, nil, "", "")
-	return slices.DeleteFunc(setup.Plan().Selected(), func(d check.Declaration) bool { return !setup.CanRun(&d, what) || needsOtherRanges(&d, what) })
+	return slices.DeleteFunc(setup.Plan().Selected(), func(d harness.Declaration) bool { return !setup.CanRun(&d, what) || needsOtherRanges(&d, what) })
 }
 
 // needsOtherRanges reports whether a check is about a range that a cluster neither has nor can start an API server for.
-func needsOtherRanges(d *check.Declaration, what *candidate.Description) bool {
+func needsOtherRanges(d *harness.Declaration, what *candidate.Description) bool {
 	if what.Shared == nil || what.Has(spec.ChosenServiceCIDR) {
 		return false
 	}
@@ -326,8 +326,8 @@ func needsOtherRanges(d *check.Declaration, what *candidate.Description) bool {
 // Plan returns how many results a run with this selection will give, and configures package check for it, so that
 // check.Declarations lists its checks. Selection.Plan returns the same without that side effect.
 func Plan(s Selection) int {
-	check.Configure(s.setup(nil, nil, "", ""))
-	return check.Plan(check.Preview()).Runs()
+	harness.Configure(s.setup(nil, nil, "", ""))
+	return harness.Plan(harness.Preview()).Runs()
 }
 
 // Run runs the selected checks and returns when all have run, or at most EndsWithin after the context ends.
@@ -463,7 +463,7 @@ func runHere(ctx context.Context, o *Options, take func() bool) {
 	if o.Failed != nil {
 		setup.Triggers = o.triggers.share
 	}
-	check.RunConfigured(&harness{}, setup, suite, reporter)
+	harness.RunConfigured(&noTest{}, setup, suite, reporter)
 }
 
 // Bounds on what happens after a run was ended. Workers that have not finished the cleanup end, and then Run returns,
@@ -502,10 +502,10 @@ func configure(suite *types.SuiteConfig, seed int64) {
 	suite.Timeout = 0
 }
 
-// harness stands in for *testing.T: a failed suite is no failure of the harness.
-type harness struct{}
+// noTest stands in for *testing.T: a failed suite is no failure of the harness.
+type noTest struct{}
 
-func (*harness) Fail() {}
+func (*noTest) Fail() {}
 
 // silence keeps Ginkgo's own report off the screen: the run's report is ours.
 func silence() {

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
 func TestSelectionNamesWhatIsUnknown(t *testing.T) {
-	declarations := []check.Declaration{{Suite: "allocation"}}
+	declarations := []harness.Declaration{{Suite: "allocation"}}
 	known := string(spec.Default().Requirements[0].ID)
 	for name, c := range map[string]struct {
 		selection Selection
@@ -41,7 +41,7 @@ func TestSelectionNamesWhatIsUnknown(t *testing.T) {
 }
 
 func TestFocusSelectsByRequirement(t *testing.T) {
-	d := check.Declaration{Suite: "allocation", Requirements: []spec.ID{"alloc-a", "alloc-b-c"}}
+	d := harness.Declaration{Suite: "allocation", Requirements: []spec.ID{"alloc-a", "alloc-b-c"}}
 	for focus, want := range map[string]bool{"alloc-a": true, "alloc-b-*": true, "alloc-?": true, "alloc": false, "api-*": false} {
 		s := Selection{Focus: []string{focus}}
 		if got := s.selects(d); got != want {

@@ -5,15 +5,15 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // Divide assigns each check to one of n shards, and returns a map from check name to shard number, counting from 1. The result depends
 // only on the checks and n, so all processes agree. Checks of similar cost (check.Declaration.Alike) are spread evenly: no shard gets
 // more than one such check more than another shard. A check runs in the same shard for all its Service CIDRs.
-func Divide(declarations []check.Declaration, n int) map[string]int {
+func Divide(declarations []harness.Declaration, n int) map[string]int {
 	ordered := slices.Clone(declarations)
-	slices.SortStableFunc(ordered, func(a, b check.Declaration) int {
+	slices.SortStableFunc(ordered, func(a, b harness.Declaration) int {
 		return cmp.Or(cmp.Compare(a.Alike(), b.Alike()), cmp.Compare(resultCount(&b), resultCount(&a)), cmp.Compare(a.Name, b.Name))
 	})
 	shards := map[string]int{}
@@ -45,7 +45,7 @@ func shardsByLoad(load []int) []int {
 }
 
 // resultCount returns how many results a check produces by default: one for each of its Service CIDRs.
-func resultCount(d *check.Declaration) int { return max(1, len(d.ServiceCIDRs)) }
+func resultCount(d *harness.Declaration) int { return max(1, len(d.ServiceCIDRs)) }
 
 // defaultShardSeed is the default seed of a sharded run. Shards start independently, so they cannot agree on a random seed.
 const defaultShardSeed = 1
@@ -60,17 +60,17 @@ func (s *Selection) NewSeed() int64 {
 
 // Divided returns the number of selected checks, which the shards divide among them. It ignores Service CIDRs,
 // so that every cluster of a run divides the checks in the same way, although their CIDRs differ.
-func (s *Selection) Divided(declarations []check.Declaration) int {
+func (s *Selection) Divided(declarations []harness.Declaration) int {
 	return len(s.selectedChecks(declarations))
 }
 
-func (s *Selection) selectedChecks(declarations []check.Declaration) []check.Declaration {
-	return slices.DeleteFunc(slices.Clone(declarations), func(d check.Declaration) bool { return !s.selects(d) })
+func (s *Selection) selectedChecks(declarations []harness.Declaration) []harness.Declaration {
+	return slices.DeleteFunc(slices.Clone(declarations), func(d harness.Declaration) bool { return !s.selects(d) })
 }
 
 // elsewhere returns the names of the checks that other shards run. It omits the checks that cannot run at all, because they need
 // Service CIDRs that the cluster lacks, so that every shard reports those checks as left out.
-func (s *Selection) elsewhere(whole check.Setup) map[string]bool {
+func (s *Selection) elsewhere(whole harness.Setup) map[string]bool {
 	all := s.selectedChecks(whole.Plan())
 	shards, names := Divide(all, s.Shard.Of), map[string]bool{}
 	for _, d := range all {

@@ -10,16 +10,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
 // Each check must be in one shard, whatever the order of the checks, and checks of similar cost must be spread evenly.
 func TestDividingIsAFairPartition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var all []check.Declaration
+		var all []harness.Declaration
 		for i := range rapid.IntRange(0, 200).Draw(t, "checks") {
-			all = append(all, check.Declaration{
+			all = append(all, harness.Declaration{
 				Suite: rapid.SampledFrom([]string{"allocation", "proxy"}).Draw(t, "suite"), Name: fmt.Sprint("check ", i), Traffic: rapid.Bool().Draw(t, "traffic"),
 				ServiceCIDRs: make([]string, rapid.IntRange(0, 9).Draw(t, "ranges")),
 			})
@@ -57,7 +57,7 @@ func TestDividingIsAFairPartition(t *testing.T) {
 
 func TestThereAreNoMoreShardsThanChecks(t *testing.T) {
 	id := spec.Default().Requirements[0].ID
-	declarations := []check.Declaration{{Suite: "allocation", Name: "a", Requirements: []spec.ID{id}}, {Suite: "allocation", Name: "b", Requirements: []spec.ID{id}}, {Suite: "proxy", Name: "c"}}
+	declarations := []harness.Declaration{{Suite: "allocation", Name: "a", Requirements: []spec.ID{id}}, {Suite: "allocation", Name: "b", Requirements: []spec.ID{id}}, {Suite: "proxy", Name: "c"}}
 	for of, want := range map[int]string{2: "", 3: "more shards than selected checks (2)", 1 << 40: "more shards than selected checks (2)"} {
 		s := Selection{Suites: []string{"allocation"}, Shard: candidate.Shard{Index: 1, Of: of}}
 		if err := s.Validate(declarations); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

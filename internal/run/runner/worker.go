@@ -10,7 +10,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner/remote"
 )
@@ -64,14 +64,14 @@ func Work() int {
 		setup.Failed, setup.Triggers = client.Failed, triggersThrough(client)
 	}
 	inRange := setup.SelectRange
-	setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
+	setup.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
 		return s.Batch.has(result.DisplayName(d.Name, serviceCIDR)) && (inRange == nil || inRange(d, serviceCIDR))
 	}
 	if setup.Again = s.Again; s.Again != nil {
 		selects := setup.Select
-		setup.Select = func(d check.Declaration) bool { return slices.Contains(s.Again, d.Name) && selects(d) }
+		setup.Select = func(d harness.Declaration) bool { return slices.Contains(s.Again, d.Name) && selects(d) }
 	}
-	if !check.RunConfigured(&harness{}, setup, suite, reporter) {
+	if !harness.RunConfigured(&noTest{}, setup, suite, reporter) {
 		return 1
 	}
 	return 0

@@ -17,7 +17,7 @@ func simulateOrder(items []durations.Item, workerCount, spareCount int) (took ti
 			start = max(start, spares[nodes-1])
 		}
 		if free, known := servers[item.Server]; item.Server != "" {
-			if _, exclusive := item.Scheduling(); exclusive {
+			if item.Exclusive {
 				start = max(start, free)
 			}
 			servers[item.Server] = max(free, start+item.Alone)

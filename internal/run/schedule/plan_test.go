@@ -9,9 +9,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -54,7 +54,7 @@ func TestEveryCheckGetsAClusterThatCanRunIt(t *testing.T) {
 			}
 		}
 	}
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		if !assigned[d.Name] {
 			t.Errorf("no cluster runs %q", d.Name)
 		}
@@ -100,7 +100,7 @@ func TestShardsRunEachCheckOnTheClusterOfTheWholeRun(t *testing.T) {
 
 func TestAShardCreatesAnotherClusterOnlyForAClearGain(t *testing.T) {
 	unit := func(seconds int) Unit {
-		item := durations.Item{Declaration: &check.Declaration{Traffic: true}, Time: time.Second}
+		item := durations.Item{Declaration: &harness.Declaration{Traffic: true}, Time: time.Second}
 		return Unit{CarriesTraffic: true, Items: slices.Repeat([]durations.Item{item}, seconds)}
 	}
 	for second, want := range map[int]int{440: 2, 200: 3} {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
@@ -129,7 +129,7 @@ func carriesTraffic(clusters []kindcluster.Options, i int) bool {
 
 // checkClassesFor returns the classes of checks that the i-th cluster is meant for: checks of its Service CIDR, and checks that no earlier cluster
 // can run. It returns nil for the first cluster, which gets all checks that no other cluster takes.
-func checkClassesFor(clusters []kindcluster.Options, i int) []check.Sharing {
+func checkClassesFor(clusters []kindcluster.Options, i int) []harness.Sharing {
 	if i == 0 {
 		return nil
 	}
@@ -140,12 +140,12 @@ func checkClassesFor(clusters []kindcluster.Options, i int) []check.Sharing {
 			traffic, dualStackTraffic = true, dualStackTraffic || len(clusters[k].ServiceCIDRs) > 1
 		}
 	}
-	all := []check.Sharing{check.OwnRange}
+	all := []harness.Sharing{harness.OwnRange}
 	if len(here.ServiceCIDRs) > 1 && !dualStackTraffic {
-		all = append(all, check.BothFamilies)
+		all = append(all, harness.BothFamilies)
 	}
 	if carriesTraffic(clusters, i) && !traffic {
-		all = append(all, check.WithNodes)
+		all = append(all, harness.WithNodes)
 	}
 	return all
 }

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
 
@@ -17,27 +17,27 @@ func TestFurtherClustersDecideWhatNoneBeforeThemCould(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		clusters []kindcluster.Options
-		want     [][]check.Sharing
+		want     [][]harness.Sharing
 	}{
 		"the matrix": {
 			[]kindcluster.Options{cluster(0, four), cluster(0, four), cluster(2, four, six), cluster(2, six, four)},
-			[][]check.Sharing{nil, {check.OwnRange}, {check.OwnRange, check.BothFamilies, check.WithNodes}, {check.OwnRange}},
+			[][]harness.Sharing{nil, {harness.OwnRange}, {harness.OwnRange, harness.BothFamilies, harness.WithNodes}, {harness.OwnRange}},
 		},
 		"nodes at first": {
 			[]kindcluster.Options{cluster(2, four), cluster(2, four), cluster(2, four, six)},
-			[][]check.Sharing{nil, {check.OwnRange}, {check.OwnRange, check.BothFamilies}},
+			[][]harness.Sharing{nil, {harness.OwnRange}, {harness.OwnRange, harness.BothFamilies}},
 		},
 		"no workers at all": {
 			[]kindcluster.Options{cluster(0, four), cluster(0, four, six), cluster(0, six, four)},
-			[][]check.Sharing{nil, {check.OwnRange, check.BothFamilies, check.WithNodes}, {check.OwnRange}},
+			[][]harness.Sharing{nil, {harness.OwnRange, harness.BothFamilies, harness.WithNodes}, {harness.OwnRange}},
 		},
 		"both families at first": {
 			[]kindcluster.Options{cluster(2, four, six), cluster(2, four)},
-			[][]check.Sharing{nil, {check.OwnRange}},
+			[][]harness.Sharing{nil, {harness.OwnRange}},
 		},
 		"both families without nodes": {
 			[]kindcluster.Options{cluster(0, four, six), cluster(2, four, six)},
-			[][]check.Sharing{nil, {check.OwnRange, check.BothFamilies, check.WithNodes}},
+			[][]harness.Sharing{nil, {harness.OwnRange, harness.BothFamilies, harness.WithNodes}},
 		},
 	} {
 		for i := range c.clusters {

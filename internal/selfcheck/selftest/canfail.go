@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
@@ -19,7 +19,7 @@ import (
 
 // candidateFaults holds a check and the faults that could make it fail, the most likely first.
 type candidateFaults struct {
-	check  *check.Declaration
+	check  *harness.Declaration
 	faults []*fault.Fault
 }
 
@@ -37,7 +37,7 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 		reach[f] = affectedCheckSetOf(f, s.coverageRun(), slow)
 	}
 	var open []candidateFaults
-	for _, d := range check.All() {
+	for _, d := range harness.All() {
 		own := filter(items, func(i durations.Item) bool { return i.Name == d.Name })
 		if len(own) > 0 {
 			faults := filter(fault.All(), func(f *fault.Fault) bool { return slices.ContainsFunc(own, reach[f].has) })
@@ -100,7 +100,7 @@ var faultsCaughtByCheck = sync.OnceValue(func() map[string][]string {
 })
 
 // sortFaultsByLikelihood puts the hinted fault first, then the faults that check d has caught, then the faults that break d's requirements.
-func sortFaultsByLikelihood(faults []*fault.Fault, d *check.Declaration, hint string) []*fault.Fault {
+func sortFaultsByLikelihood(faults []*fault.Fault, d *harness.Declaration, hint string) []*fault.Fault {
 	caught, rank := faultsCaughtByCheck()[checkid.Of(d.Name)], map[*fault.Fault]int{}
 	for _, f := range faults {
 		signs := []bool{f.Name == hint, slices.Contains(caught, f.Name), breaksAny(f, d.Requirements[:1]), breaksAny(f, d.Requirements), true}

@@ -5,16 +5,16 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func TestEveryCheckGetsAFaultOrIsNamed(t *testing.T) {
 	faults := fault.All()[:11]
 	want := map[string]*fault.Fault{"first": faults[0], "middle": faults[4], "last": faults[10], "never": nil, "unreached": nil}
-	open, tries := []candidateFaults{{check: &check.Declaration{Name: "unreached"}}}, map[string]*atomic.Int32{}
+	open, tries := []candidateFaults{{check: &harness.Declaration{Name: "unreached"}}}, map[string]*atomic.Int32{}
 	for _, name := range []string{"first", "middle", "last", "never"} {
-		open, tries[name] = append(open, candidateFaults{&check.Declaration{Name: name}, faults}), &atomic.Int32{}
+		open, tries[name] = append(open, candidateFaults{&harness.Declaration{Name: name}, faults}), &atomic.Int32{}
 	}
 	got := map[string]*fault.Fault{}
 	tryFaultsInRounds(t.Context(), open, func(f *fault.Fault, names []string) []string {

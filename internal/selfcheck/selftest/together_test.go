@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -57,7 +57,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 				results[i] = append(results[i], *e.Result)
 			}
 		}
-		for _, d := range check.All() {
+		for _, d := range harness.All() {
 			if spec.Glob(c.focus)(d.Name) {
 				turn.Only[d.Name], turn.Only[result.DisplayName(d.Name, setup.ServiceCIDR)] = true, true
 			}

@@ -1,4 +1,4 @@
-package check
+package harness
 
 import (
 	"slices"
@@ -18,7 +18,7 @@ func (s *Setup) Forecast(what *candidate.Description) (results []result.Result) 
 		for _, id := range d.Requirements {
 			o := s.forecastOutcome(what, d)
 			o.Requirement = id
-			if s.unclaimed(id) != "" {
+			if s.Unclaimed(id) != "" {
 				o.State = verdict.Inapplicable
 			}
 			outcomes = append(outcomes, o)
@@ -30,20 +30,20 @@ func (s *Setup) Forecast(what *candidate.Description) (results []result.Result) 
 
 // forecastOutcome returns the outcome that says why check d cannot run on the implementation. If d can run, the state is Held (passed).
 func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) result.Outcome {
-	if reason, text := s.inapplicable(what, d); reason != "" {
+	if reason, text := s.Inapplicable(what, d); reason != "" {
 		return result.Outcome{State: verdict.Inapplicable, Reason: reason, Evidence: text}
 	}
-	if slices.ContainsFunc(d.claiming, func(feature string) bool { return !s.claims(feature) }) {
+	if slices.ContainsFunc(d.Claiming, func(feature string) bool { return !s.claims(feature) }) {
 		return result.Outcome{State: verdict.Inapplicable}
 	}
-	o, _ := s.missingCapabilityOutcome(what, d)
+	o, _ := s.MissingCapabilityOutcome(what, d)
 	switch provider := what.Declarations[spec.LoadBalancers]; {
 	case o.State != verdict.Held:
-	case d.disruptive != "" && inUse(what):
-		return blockedAsUnsafeOutcome(d.disruptive)
-	case d.loadBalancers == 0 || provider == "none":
+	case d.Disruptive != "" && InUse(what):
+		return BlockedAsUnsafeOutcome(d.Disruptive)
+	case d.LoadBalancers == 0 || provider == "none":
 	case what.Careful:
-		return blockedAsUnsafeOutcome(hazard.LoadBalancer)
+		return BlockedAsUnsafeOutcome(hazard.LoadBalancer)
 	case provider == "" && d.Traffic:
 		return result.Outcome{State: verdict.LeftOut, Evidence: "load-balancers is not declared", TestedBy: result.ByImplementation}
 	}

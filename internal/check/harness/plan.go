@@ -1,12 +1,12 @@
-package check
+package harness
 
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
@@ -20,7 +20,7 @@ func init() {
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
 func All() []Declaration {
-	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.exploring })
+	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.Exploring })
 }
 
 func allChecksIncludingExploring() []Declaration {
@@ -29,7 +29,7 @@ func allChecksIncludingExploring() []Declaration {
 			runs := inTurn
 			inTurn = []Setup{{Select: func(Declaration) bool { return false }}} // select no check, because the specs are slow to build and only the declarations are needed
 			buildSpecTree()
-			inTurn, setup = runs, runs[0]
+			inTurn, Active = runs, runs[0]
 		}
 		declared.all = declared.building
 	}
@@ -49,7 +49,7 @@ type Plan []Declaration
 func (s *Setup) Plan() Plan { return s.plan(allChecksIncludingExploring()) }
 
 func (s *Setup) plan(checks []Declaration) Plan {
-	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.exploring && s.Explore == 0 })
+	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.Exploring && s.Explore == 0 })
 	for i := range checks {
 		d := &checks[i]
 		cidrs, others := s.cidrsOf(d)
@@ -72,26 +72,6 @@ func (s *Setup) Each() iter.Seq2[*Declaration, string] {
 	}
 }
 
-// SerialOn reports whether no other check may run at the same time. serviceCIDR is the CIDR that the check runs on, and clusterServiceCIDR is the cluster's.
-func (d *Declaration) SerialOn(serviceCIDR, clusterServiceCIDR string) bool {
-	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, clusterServiceCIDR) == OwnRange
-}
-
-// Scheduling reports whether the check should start early because it is long (Long), and whether it needs its own control plane (Exclusive).
-func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
-
-// FirstSlice marks a check as the first, short part of a generated list of test scenarios. That part tries all or most values of each setting once, so it finds
-// bugs quickly. A run therefore starts the check early, unless it takes over a minute.
-func FirstSlice() Option { return func(d *Declaration) { d.firstSlice = true } }
-
-// IsFirstSlice reports whether the check was declared with the FirstSlice option.
-func (d *Declaration) IsFirstSlice() bool { return d.firstSlice }
-
-// AloneWith reports whether the check must run alone because the environment lacks the capability that its AloneUnless option names.
-func (d *Declaration) AloneWith(what *candidate.Description) bool {
-	return d.aloneUnless != "" && !what.Has(d.aloneUnless)
-}
-
 // Runs returns the number of results to expect: one for each selected check and Service CIDR.
 func (p Plan) Runs() (n int) {
 	for i := range p {
@@ -109,9 +89,9 @@ func (p Plan) Selected() []Declaration {
 func (p Plan) Index() (all []definition.Check) {
 	for i := range p {
 		d := &p[i]
-		c := definition.Check{Name: d.Name, Stable: checkid.JUnitName(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.deepens}
+		c := definition.Check{Name: d.Name, Stable: checkid.JUnitName(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.Deepens}
 		c.Versions, c.Needs = d.Conditions()
-		c.CanFail, c.Slow, c.Exploring = d.CanFail(), d.Slow, d.exploring
+		c.CanFail, c.Slow, c.Exploring = d.CanFail(), d.Slow, d.Exploring
 		c.FixedCIDRs, c.NodePorts = d.Ranges()
 		all = append(all, c)
 	}
@@ -121,11 +101,11 @@ func (p Plan) Index() (all []definition.Check) {
 // cidrsOf returns the Service CIDRs on which this run executes check d, with "" if d specifies none. The result others is true if d is
 // skipped because it needs CIDRs that the run does not include.
 func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
-	if d.exploring != (s.Explore > 0) || s.Select != nil && !s.Select(*d) {
+	if d.Exploring != (s.Explore > 0) || s.Select != nil && !s.Select(*d) {
 		return nil, false
 	}
 	cidrs = d.ServiceCIDRs
-	if len(s.ServiceCIDRs) > 0 && !d.fixedRange && (len(cidrs) > 0 || d.exclusive) && !d.dualStack {
+	if len(s.ServiceCIDRs) > 0 && !d.FixedRange && (len(cidrs) > 0 || d.Exclusive) && !d.DualStack {
 		cidrs = s.ServiceCIDRs
 	}
 	if s.OnlyServiceCIDRs && len(cidrs) > 0 {
@@ -151,4 +131,13 @@ func Declarations() []Declaration { return inTurn[0].plan(slices.Clone(declared.
 func Preview() []Declaration {
 	buildSpecTree()
 	return Declarations()
+}
+
+// timeoutOf is the time limit of a check on the candidate of the run.
+func (s *Setup) timeoutOf(d *Declaration) time.Duration {
+	if s.Candidate == nil {
+		return d.Timeout
+	}
+	longerWaits := int(min((s.MaxWait+ConvergenceBound-1)/ConvergenceBound, 1000)) // the limit prevents an overflow
+	return d.Timeout*time.Duration(max(1, s.Candidate.Describe().Patience, longerWaits)) + s.Explore
 }
