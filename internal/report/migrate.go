@@ -43,9 +43,14 @@ func (r *Report) renameChecks() {
 		return
 	}
 	for i := range r.Checks {
-		r.Checks[i].Check = cmp.Or(catalogues.CurrentNames()[r.Checks[i].Check], r.Checks[i].Check)
+		if c := &r.Checks[i]; catalogues.CurrentNames()[c.Check] != "" {
+			c.storedName, c.Check = c.Check, catalogues.CurrentNames()[c.Check]
+		}
 	}
 }
+
+// StoredName returns the name that the check has in the stored files.
+func (c *CheckVerdict) StoredName() string { return cmp.Or(c.storedName, c.Check) }
 
 // rewordedChecks returns the checks that the entry's pattern matched under an earlier title.
 func (x *Expectation) rewordedChecks() (names []string) {

@@ -206,6 +206,8 @@ type CheckVerdict struct {
 	Traffic bool `json:"traffic,omitempty"`
 
 	lacksFacts bool // the report does not say how its cases failed
+	// storedName is set if the check was renamed when the report was read.
+	storedName string
 }
 
 // Run is what Build needs to know of a run besides its results.

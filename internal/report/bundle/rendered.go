@@ -64,7 +64,7 @@ func compareJUnit(data []byte, r *report.Report) error {
 		if len(text) > maxCase || xml.Unmarshal(slices.Concat([]byte(start), text, []byte("</testcase>")), &got) != nil {
 			return fmt.Errorf("no valid test case for check %q", c.DisplayName())
 		}
-		id, _, _ := strings.Cut(c.Check, ": ") // compare only the ID in the name, which stays even if the check moves to another requirement
+		id, _, _ := strings.Cut(c.StoredName(), ": ") // every release starts the name of a test case with this ID
 		same := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, result.DisplayName("", c.ServiceCIDR)) &&
 			(got.Outcome == nil) == (c.Verdict == result.Conformant)
 		if same && c.Verdict == result.NotApplicable {
