@@ -174,7 +174,7 @@ func TestOnlyTheClustersQuotaIsRetried(t *testing.T) {
 		`{"code":403,"reason":"Forbidden","message":"exceeded quota: conformance, requested: services=1"}`: false,
 		`{"code":403,"reason":"Forbidden","message":"status unknown for quota: team, resources: pods"}`:    true,
 	} {
-		if err := quotaRejection([]byte(response)); (err != nil) != want {
+		if err := transport.quotaRejection([]byte(response)); (err != nil) != want {
 			t.Errorf("%s: %v", response, err)
 		}
 	}

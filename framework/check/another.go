@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/transport"
 )
 
 // Another starts a second API server on the same storage (capability several-api-servers), with the given Kubernetes
@@ -22,7 +23,7 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 		cannot(err)
 	}
 	Must(err)
-	ginkgo.DeferCleanup(disconnect, access)
+	ginkgo.DeferCleanup(transport.Disconnect, access)
 	what := harness.Active.Candidate.Describe()
 	other, err := newControlPlane(&secondServerLease{cp.lease, access}, current.declared, "another", &what)
 	Must(err)

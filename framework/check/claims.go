@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -103,7 +104,7 @@ var headlessSpellings = [][]byte{[]byte(`"clusterIP":"None"`), []byte(`"clusterI
 
 func featuresOf(contentType string, body []byte, options []RequestOption) (features []string) {
 	for feature, words := range featureWords {
-		if slices.ContainsFunc(words, func(w string) bool { return containsWord(body, w) }) {
+		if slices.ContainsFunc(words, func(w string) bool { return transport.ContainsWord(body, w) }) {
 			features = append(features, feature)
 		}
 	}
@@ -128,22 +129,6 @@ func featuresOf(contentType string, body []byte, options []RequestOption) (featu
 	slices.Sort(features)
 	return features
 }
-
-func containsWord(text []byte, word string) bool {
-	for rest := text; ; {
-		i := bytes.Index(rest, []byte(word))
-		if i < 0 {
-			return false
-		}
-		before, after := i == 0 || !isLetter(rest[i-1]), i+len(word) == len(rest) || !isLetter(rest[i+len(word)])
-		if before && after {
-			return true
-		}
-		rest = rest[i+len(word):]
-	}
-}
-
-func isLetter(b byte) bool { return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' }
 
 // withoutUnclaimedFeatures returns the Service without the external IPs, load balancer and node ports that the implementation
 // does not claim. Expect leaves out the cases that would use them.

@@ -25,9 +25,9 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 	ginkgo.GinkgoHelper()
 	if n.virtual {
 		bound = Bounded(bound)
-		n.journal.beginAttempt(-1, bound) // so that the failure message does not list this pause as a step of the check
+		n.journal.BeginAttempt(-1, bound) // so that the failure message does not list this pause as a step of the check
 		n.Pass(ctx, bound)
-		n.journal.endAttempt()
+		n.journal.EndAttempt()
 		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, assertions); unmet != "" {
 			for i := range cases {
 				cases[i].Waited = bound.Seconds()
@@ -50,7 +50,7 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 	ginkgo.GinkgoHelper()
 	clock, stop := n.clock(ctx)
 	defer stop()
-	defer n.journal.aside()()
+	defer n.journal.Aside()()
 	name := n.Name("pace")
 	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.Node(0), Labels: map[string]string{"app": name}})

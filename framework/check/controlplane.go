@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -29,6 +28,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
@@ -51,7 +52,7 @@ type ControlPlane struct {
 	further   []string // ranges that addresses come from as well
 	random    *rand.Rand
 	drew      atomic.Bool // the check has used random
-	journal   *journal
+	journal   *journal.Journal
 	server    string        // which of several API servers this is; empty for the first
 	serial    *atomic.Int64 // of names
 	mu        sync.Mutex
@@ -63,32 +64,32 @@ type ControlPlane struct {
 	safeNodePorts *spec.PortRange // see candidate.Description
 	chosePorts    atomic.Bool     // FreeNodePorts has been called
 	dryRunsLeak   atomic.Bool     // a dry run has left its node port allocated
-	others        *foreignMetadata
+	others        *transport.ForeignMetadata
 	exposure      exposure
 	invariants    *invariants
 	givenIPs      sync.Map // by FreeClusterIPs
 }
 
 func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, what *candidate.Description) (*ControlPlane, error) {
-	config, err := restConfig(lease.Access())
+	config, err := transport.RestConfig(lease.Access())
 	if err != nil {
 		return nil, err
 	}
 	config.UserAgent = userAgent(d.Name)
 	config.QPS, config.Burst = -1, 0 // the server, not the client, sets the pace
 	config.WarningHandler = rest.NoWarnings{}
-	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return reads{t} })
+	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return transport.Reads{RoundTripper: t} })
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.Exclusive, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(checkid.Of(d.Name) + cidr),
-		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
+		journal: &journal.Journal{Traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
 	}
 	cp.invariants = newInvariants(cp, what)
-	cp.others = newForeignMetadata(harness.Admission(), cp.owns)
-	cp.others.mayFill = d.Exclusive
+	cp.others = transport.NewForeignMetadata(harness.Admission(), cp.owns)
+	cp.others.MayFill = d.Exclusive
 	if access := lease.Access(); access.Kubeconfig != "" || access.TokenFile != "" || !harness.Admission().Nothing() { // a real cluster
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper {
-			return otherWriters{exposureTransport{&cp.exposure, t}, cp.others}
+			return transport.OtherWriters{Next: exposureTransport{&cp.exposure, t}, ForeignMetadata: cp.others}
 		})
 	}
 	if !d.Traffic {
@@ -100,7 +101,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	config.Wrap(cp.recording)
 	if labels := lease.Access().Metadata.ObjectLabels; len(labels) > 0 {
 		config.ContentType = "application/json" // labeling cannot edit a watch in protobuf
-		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return labeling{t, labels} })
+		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return transport.Labeling{Next: t, Labels: labels} })
 	}
 	if cp.http, err = kubeconfig.HTTPClient(config); err != nil {
 		return nil, err
@@ -214,8 +215,8 @@ func (cp *ControlPlane) Name(prefix string) string {
 // Restart kills the API server and starts it again on the same storage (capability restart-control-plane), with other ranges if some are named.
 func (cp *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) {
 	ginkgo.GinkgoHelper()
-	cp.journal.obstruct("the check restarts the API server")
-	cp.journal.add(entry{action: "restarted the API server"})
+	cp.journal.Obstruct("the check restarts the API server")
+	cp.journal.Add(journal.Entry{Action: "restarted the API server"})
 	own, err := candidate.OwnServer(cp.lease)
 	if err == nil {
 		err = own.Restart(ctx, serviceCIDRs...)
@@ -272,7 +273,7 @@ func (cp *ControlPlane) live(lent string) {
 // It is for checks that need thousands. The caller must not change the object afterwards.
 func (cp *ControlPlane) ArrangeIPAddress(ctx context.Context, address *networkingv1.IPAddress) error {
 	if store, ok := cp.lease.(contract.IPAddressStore); ok && ctx.Err() == nil {
-		cp.journal.obstruct(tooManyRequests)
+		cp.journal.Obstruct(journal.TooManyRequests)
 		cp.invariants.bands.rangesChanged.Store(true)
 		return store.StoreIPAddress(address)
 	}
@@ -294,14 +295,14 @@ func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(interruptible), cleanTimeout)
 	defer cancel()
 	var err error
-	ctx = context.WithValue(ctx, cleaningUp{}, true)
+	ctx = context.WithValue(ctx, transport.CleaningUp{}, true)
 	if cp.serial.Load() <= worthDeleting || !cp.Discardable() {
 		if err = cp.removeNamespaces(ctx); err != nil && cp.disturbance(contract.Use{Outage: true}) != "" {
 			err = cp.removeNamespaces(ctx)
 		}
 	}
 	if cp.exclusive {
-		disconnect(cp.lease.Access())
+		transport.Disconnect(cp.lease.Access())
 	}
 	if err != nil && ginkgo.CurrentSpecReport().Failed() { // which this must not hide
 		Record("cleanup", "%v", err)
@@ -312,7 +313,7 @@ func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
 
 // cleanRetries are the pauses before a server that could not be asked is asked again. They sum up to 6 seconds, so that
 // a run whose server has gone ends.
-var cleanRetries = wait.Backoff{Duration: retryPause, Factor: 2, Steps: 6}
+var cleanRetries = wait.Backoff{Duration: transport.RetryPause, Factor: 2, Steps: 6}
 
 // removeNamespaces removes all that can be removed; what is wrong with one namespace lets no other one stay.
 func (cp *ControlPlane) removeNamespaces(ctx context.Context) error {
@@ -407,13 +408,11 @@ func (cp *ControlPlane) deletePageOfServices(ctx context.Context, ns string, pag
 	return len(deleted.Items), nil
 }
 
-const retryPause = 200 * time.Millisecond
-
 // AddedAnnotationBytes is the size of the annotations that admission control adds to a new Service.
 func (cp *ControlPlane) AddedAnnotationBytes(ctx context.Context) int {
 	ginkgo.GinkgoHelper()
 	if a := harness.Admission(); a != nil && len(a.Annotations) > 0 {
 		cp.Arrange(ctx, Service(cp.Name("trial")))
 	}
-	return int(cp.others.annotationBytes.Load())
+	return int(cp.others.AnnotationBytes.Load())
 }

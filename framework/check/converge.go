@@ -8,6 +8,7 @@ import (
 	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -86,9 +87,9 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	if n != nil && n.mayStopAtKnownFailure(within) {
 		w.Known = func() bool { return last != nil && onlyKnownFailures(last.toCase(what)) }
 	}
-	givenUp, timedOut := retriedReadCount.Load(), BeginWait()
+	givenUp, timedOut := transport.RetriedReadCount.Load(), BeginWait()
 	w.Extend = func(time.Duration) (more time.Duration) {
-		if count := retriedReadCount.Load() - givenUp; count > 0 {
+		if count := transport.RetriedReadCount.Load() - givenUp; count > 0 {
 			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
 		}
 		// A virtual clock may advance only when polled, and a busy machine polls less often. So wait until half the usual number of polls is done.

@@ -70,14 +70,14 @@ func (cp *ControlPlane) leaseUsage(failed bool) contract.Use {
 // were confirmed before the disturbance still count. It runs before the namespaces are deleted.
 func (cp *ControlPlane) noteDisturbance() {
 	r := current
-	if summary := cp.others.describeOtherWriters(); summary != "" {
+	if summary := cp.others.DescribeOtherWriters(); summary != "" {
 		Record("other writers", "%s", summary)
 	}
 	use := cp.leaseUsage(ginkgo.CurrentSpecReport().Failed())
 	use.LeftOut, use.Outage = r.unjudged, use.Outage || use.Failed && r.unknown != ""
 	r.disturbed = cp.disturbance(use)
-	if r.disturbed == "" && use.Failed && cp.others.stuckDeletionMessage.Load() != nil {
-		r.unknown = *cp.others.stuckDeletionMessage.Load()
+	if r.disturbed == "" && use.Failed && cp.others.StuckDeletionMessage.Load() != nil {
+		r.unknown = *cp.others.StuckDeletionMessage.Load()
 	}
 	if (r.disturbed != "" || r.unknown != "") && !r.confirmed {
 		r.findings = append(r.findings, cp.duplicateFindings()...)
@@ -86,7 +86,7 @@ func (cp *ControlPlane) noteDisturbance() {
 
 // isUndisturbed reports whether nothing has interfered with the check so far, so that a failure it has just observed is real.
 func (r *running) isUndisturbed() bool {
-	if r.cp == nil || harness.Ended() || r.cp.others.stuckDeletionMessage.Load() != nil {
+	if r.cp == nil || harness.Ended() || r.cp.others.StuckDeletionMessage.Load() != nil {
 		return false
 	}
 	if l, ok := r.cp.lease.(contract.Living); ok && l.Alive(r.ctx) != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -15,7 +16,7 @@ func Exploring() Option { return func(d *Declaration) { d.Exploring = true } }
 // Explore calls the callback, once per round, until it returns false or Setup.Explore has elapsed. Each round must delete its Services.
 func (cp *ControlPlane) Explore(round func() (goOn bool)) {
 	for start := time.Now(); round() && time.Since(start) < harness.Active.Explore; {
-		Progress(int(time.Since(start).Seconds()), int(harness.Active.Explore.Seconds()), "s of exploring")
+		progress.Count(int(time.Since(start).Seconds()), int(harness.Active.Explore.Seconds()), "s of exploring")
 		cp.invariants.resetTracking()
 		dropRepeatedEvidence()
 	}

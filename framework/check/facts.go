@@ -3,7 +3,6 @@ package check
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"reflect"
 	"strings"
 	"time"
@@ -22,32 +21,6 @@ import (
 )
 
 // This file derives the facts of each case (bug.Facts): the structured description that known deviations are matched against.
-
-// withClusterModel calls f with a model of the check's Services and endpoints, after applying all changes recorded so far.
-func (j *journal) withClusterModel(f func(*recap.Cluster)) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.cluster == nil {
-		j.cluster = recap.NewCluster()
-	}
-	for _, e := range j.changes {
-		if e.pod != nil {
-			j.cluster.FollowPod(e.pod.action, e.pod.pod)
-		} else {
-			j.cluster.Follow(e.toRecapRequest())
-		}
-	}
-	j.changes = nil
-	f(j.cluster)
-}
-
-// follow queues a pod action, write or Service read of a traffic check for withClusterModel to apply later. The caller holds j.mu.
-func (j *journal) follow(e *entry) {
-	if j.traffic && (e.pod != nil || e.code/100 == 2 && (e.writes() || e.method == http.MethodGet && strings.Contains(e.target, "/services/"))) {
-		j.changes = append(j.changes, e)
-		j.record(e)
-	}
-}
 
 // FactsOf describes a failed case for matching known deviations. observed is the kind of wrong result, such as bug.NoAnswer. Facts is not a stable API.
 func (n *Network) FactsOf(c Case, observed string) bug.Facts {
@@ -70,7 +43,7 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 
 func (n *Network) withModeledRoute(c *Case, f func(*recap.Route)) {
 	from, to := n.clientOf(c), n.destinationOf(c)
-	n.journal.withClusterModel(func(cluster *recap.Cluster) { f(cluster.Route(new(c.probe()), from, to)) })
+	n.journal.WithClusterModel(func(cluster *recap.Cluster) { f(cluster.Route(new(c.probe()), from, to)) })
 }
 
 // outcomePredicates lets failure analysis (package recap) ask whether c would pass if all requests had a given outcome. buffer has one slot per request.
@@ -93,7 +66,7 @@ func (n *Network) lookupsToReportCases(step string, within time.Duration, relaps
 			Subject: fmt.Sprintf("the DNS response to %s %s", l.Type, l.Name), Facts: bug.Facts{Request: string(l.Type)},
 			Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(answers[i])},
 		}
-		n.journal.withClusterModel(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
+		n.journal.WithClusterModel(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
 		if !c.Met {
 			c.Facts.Observed = cmp.Or(wrongResultByDNSStatus[answers[i].Said], bug.NoAnswer)
 			if l.Want.Absent && answers[i].Said == candidate.Found {
@@ -112,11 +85,8 @@ func (a Response) facts(field string) bug.Facts {
 	r := recap.Request{Code: a.Code, Response: a.Body}
 	r.Method, r.Target, _ = strings.Cut(a.Request, " ")
 	if current != nil && current.cp != nil {
-		j := current.cp.journal
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		if e := j.entryOf(a); e != nil {
-			r = e.toRecapRequest()
+		if e := current.cp.journal.Find(a.Request, a.Code, a.Body, 0); e != nil {
+			r = current.cp.journal.Decoded(e)
 		}
 	}
 	f := r.Facts(cmp.Or(field, cmp.Or(a.Fields()...)))
@@ -209,7 +179,7 @@ func (r *running) addCheckFacts(o *result.Outcome) {
 			c.Facts.Value = ""
 		}
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
-			r.cp.journal.withClusterModel(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
+			r.cp.journal.WithClusterModel(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
 			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits a setting if any Service lacks it
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 			// Any check can be the first to see a write that breaks an invariant, so the check's settings say nothing about that bug.

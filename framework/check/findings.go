@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -144,7 +145,7 @@ type Finding struct {
 	Context *verdict.Context
 
 	// journal holds the requests that led to a Violation.
-	journal *journal
+	journal *journal.Journal
 	// confirmed is set if no outside event, such as an API server outage, had disturbed the check when it saw the failure.
 	confirmed bool
 	// precedesWrongWrite is set if the API server had stored all of the check's writes correctly when the check saw the failure.

@@ -49,7 +49,7 @@ func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, out
 	if _, tried := n.triedOptionalPaths.LoadOrStore(hostPath, true); tried {
 		return false
 	}
-	defer n.journal.aside()()
+	defer n.journal.Aside()()
 	var pods []candidate.Pod
 	for i := range 2 { // a proxy that reaches only local or only remote endpoints has another bug
 		pods = append(pods, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(i), AnyName: true}))

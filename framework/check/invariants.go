@@ -22,6 +22,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -66,7 +68,7 @@ func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
 var serviceRequestPathPattern = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
 
 // observe is called before a request is sent. The caller passes the response to the returned function, or code 0 for no response.
-func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) func(code int, body []byte) {
+func (m *invariants) observe(q *http.Request, e *journal.Entry, next http.RoundTripper) func(code int, body []byte) {
 	if m == nil {
 		return func(int, []byte) {}
 	}
@@ -75,7 +77,7 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 	if write && strings.Contains(q.URL.Path, "/networking.k8s.io/") {
 		m.bands.rangesChanged.Store(true)
 	}
-	if target == nil || q.Method != http.MethodPost && target[2] == "" || !write && len(query) > 0 || q.Context().Value(cleaningUp{}) != nil {
+	if target == nil || q.Method != http.MethodPost && target[2] == "" || !write && len(query) > 0 || q.Context().Value(transport.CleaningUp{}) != nil {
 		m.noteUntrackedRequest(q)
 		return func(int, []byte) {}
 	}
@@ -98,7 +100,7 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 // serviceRequest is an API request for one Service, whose response is compared with what a correct API server would return.
 type serviceRequest struct {
 	*invariants
-	entry               *entry
+	entry               *journal.Entry
 	method, contentType string
 	body                []byte
 	query               url.Values

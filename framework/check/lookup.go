@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -291,7 +292,7 @@ func (n *Network) journalFailedQueries(lookups []Lookup, got []candidate.Resolut
 	kept := 0
 	for i, l := range lookups {
 		if kept < maxJournaledQueries && !l.Want.Met(l.Question, got[i]) {
-			n.journal.add(entry{question: l.Question})
+			n.journal.Add(journal.Entry{Question: l.Question})
 			kept++
 		}
 	}

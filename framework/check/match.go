@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega/types"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -168,4 +170,13 @@ func address(v any) (netip.Addr, error) {
 		return a, nil
 	}
 	return netip.ParseAddr(fmt.Sprint(v))
+}
+
+// Responded returns err, the error from a typed client, unchanged. It aborts the check if err means that the API server did not respond.
+func Responded(err error) error {
+	ginkgo.GinkgoHelper()
+	if err != nil && transport.HasNoResponse(err) {
+		Must(err)
+	}
+	return err
 }

@@ -20,6 +20,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
@@ -88,7 +90,7 @@ func (n *Network) Plane() candidate.DataPlane { return n.plane }
 // OwnNodes returns the interface that controls the proxies on nodes from AddNode. It skips the check if the data plane cannot add nodes.
 func (n *Network) OwnNodes() candidate.NodeOwner {
 	ginkgo.GinkgoHelper()
-	n.journal.obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
+	n.journal.Obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
 	own, err := candidate.OwnNodes(n.plane)
 	endCheckOnError(err, "get dedicated nodes")
 	return startupRecorder{own, n}
@@ -96,18 +98,18 @@ func (n *Network) OwnNodes() candidate.NodeOwner {
 
 // Aside starts a section of helper requests that failure messages leave out, such as creating a Service only to see whether the
 // proxies have caught up. Call the returned function to end the section.
-func (n *Network) Aside() (end func()) { return n.journal.aside() }
+func (n *Network) Aside() (end func()) { return n.journal.Aside() }
 
 // WithoutControllers stops the endpoint controllers, runs the callback, and restarts them. Keep the callback short: all checks share the controllers.
 func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
-	n.journal.obstruct("the check restarts the endpoint controllers")
+	n.journal.Obstruct("the check restarts the endpoint controllers")
 	own, err := candidate.OwnControllers(n.plane)
 	endCheckOnError(err, "stop the endpoint controllers")
 	endCheckOnError(own.StopControllers(ctx), "stop the endpoint controllers")
-	n.journal.add(entry{action: "stopped the endpoint controllers"})
+	n.journal.Add(journal.Entry{Action: "stopped the endpoint controllers"})
 	do()
-	n.journal.add(entry{action: "started the endpoint controllers"})
+	n.journal.Add(journal.Entry{Action: "started the endpoint controllers"})
 	endCheckOnError(own.StartControllers(ctx), "start the endpoint controllers")
 }
 
@@ -324,13 +326,13 @@ func (n *Network) Patiently(bound time.Duration) time.Duration {
 func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	ginkgo.GinkgoHelper()
 	if !n.virtual {
-		stepReports.send(result.Step{Wait: d}, time.Now())
+		progress.StepReports.Send(result.Step{Wait: d}, time.Now())
 	}
 	Must(n.plane.Pass(ctx, d))
 	n.virtualElapsed.Add(int64(d))
 	n.recorder.Passed(d, true)
-	n.journal.add(entry{pause: d})
-	n.journal.recording.Paused(d)
+	n.journal.Add(journal.Entry{Pause: d})
+	n.journal.Recording.Paused(d)
 }
 
 // endCheckOnError ends the check if err is not nil. The check is skipped for a candidate.UnavailableError, and is otherwise inconclusive.

@@ -158,7 +158,7 @@ func (n *Network) notePartlyServed(what string, waited wait.Result, one []Case, 
 // backend share a node, and the client must reach the cluster IP, so that no other bug is mistaken for an unserved path.
 func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	ginkgo.GinkgoHelper()
-	defer n.journal.aside()()
+	defer n.journal.Aside()()
 	// Generated checks may be using every external address, so share an address, on a port that those checks never use.
 	addresses := slices.Clone(n.plane.ExternalAddresses())
 	slices.Reverse(addresses)

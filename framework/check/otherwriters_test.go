@@ -10,22 +10,21 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/internal/util/testobjects"
+	"github.com/service-conformance/conformance/internal/check/transport"
 )
 
 // invalidServiceServer is an API server that stores one invalid Service. It rejects every update of it that keeps the cluster IP.
 type invalidServiceServer struct{ corev1.Service }
 
 func (s *invalidServiceServer) RoundTrip(r *http.Request) (*http.Response, error) {
-	code, body := http.StatusOK, mustJSON(&s.Service)
+	code, body := http.StatusOK, transport.MustJSON(&s.Service)
 	switch r.Method {
 	case http.MethodDelete:
-		body = mustJSON(&corev1.ServiceList{Items: []corev1.Service{s.Service}})
+		body = transport.MustJSON(&corev1.ServiceList{Items: []corev1.Service{s.Service}})
 		s.ResourceVersion, s.DeletionTimestamp, s.DeletionGracePeriodSeconds = "2", new(metav1.Now()), new(int64(0))
 	case http.MethodPut:
 		var sent corev1.Service
@@ -55,31 +54,14 @@ func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 		}}
 		client, err := apiclient.New(&rest.Config{
 			Host: "http://server", QPS: -1, ContentConfig: rest.ContentConfig{ContentType: "application/json"},
-			Transport: otherWriters{server, newForeignMetadata(&candidate.Admission{Finalizers: []string{"example.com/guard"}}, ownsEveryNamespace)},
+			Transport: transport.OtherWriters{Next: server, ForeignMetadata: transport.NewForeignMetadata(&candidate.Admission{Finalizers: []string{"example.com/guard"}}, func(string) bool { return true })},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = (&ControlPlane{client: client}).deleteServices(context.WithValue(t.Context(), cleaningUp{}, true), "n")
+		err = (&ControlPlane{client: client}).deleteServices(context.WithValue(t.Context(), transport.CleaningUp{}, true), "n")
 		if err != nil || len(server.Finalizers) != 1 || server.Spec.ClusterIP != corev1.ClusterIPNone {
 			t.Errorf("finalizers %v, cluster IP %q, error %v", server.Finalizers, server.Spec.ClusterIP, err)
 		}
 	})
-}
-
-func TestWritesKeepTheFinalizersOfOthers(t *testing.T) {
-	now := &serviceState{version: "7", Metadata: metav1.ObjectMeta{Finalizers: []string{testobjects.HoldFinalizer, "service.k8s.aws/resources"}}}
-	for _, c := range []struct {
-		kind       types.PatchType
-		body, want string
-	}{
-		{"application/json", `{"metadata":{}}`, `{"metadata":{"finalizers":["service.k8s.aws/resources"]}}`},
-		{types.MergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"finalizers":["service.k8s.aws/resources"],"resourceVersion":"7"}}`},
-		{types.StrategicMergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"$deleteFromPrimitiveList/finalizers":["service-conformance/hold"]}}`},
-		{types.JSONPatchType, `[{"op":"remove","path":"/metadata/finalizers"}]`, `[{"op":"add","path":"/metadata/finalizers","value":["service.k8s.aws/resources"]}]`},
-	} {
-		if got := keepForeignFinalizers(c.kind, []byte(c.body), now, testobjects.OwnFinalizer); string(got) != c.want {
-			t.Errorf("%s: got %s, want %s", c.kind, got, c.want)
-		}
-	}
 }

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -27,22 +29,22 @@ type writeLog struct {
 type numberedWrite struct {
 	number     int
 	recordedAt time.Time
-	*entry
+	*journal.Entry
 }
 
 func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.sawNoResponse || q.Context().Err() != nil || answersOfBackend(q.URL.Path) {
+	if l.sawNoResponse || q.Context().Err() != nil || transport.AnswersOfBackend(q.URL.Path) {
 		return
 	}
-	l.sawNoResponse = err != nil || NoResponse(response.StatusCode, "")
-	if q.Method == http.MethodGet || q.Context().Value(cleaningUp{}) != nil || strings.HasSuffix(q.URL.Path, "/namespaces") || errors.Is(err, syscall.ECONNREFUSED) {
+	l.sawNoResponse = err != nil || transport.NoResponse(response.StatusCode, "")
+	if q.Method == http.MethodGet || q.Context().Value(transport.CleaningUp{}) != nil || strings.HasSuffix(q.URL.Path, "/namespaces") || errors.Is(err, syscall.ECONNREFUSED) {
 		return
 	}
-	e := &entry{method: q.Method, target: q.URL.RequestURI(), contentType: q.Header.Get("Content-Type"), accept: q.Header.Get("Accept"), getBody: q.GetBody}
+	e := &journal.Entry{Method: q.Method, Target: q.URL.RequestURI(), ContentType: q.Header.Get("Content-Type"), Accept: q.Header.Get("Accept"), GetBody: q.GetBody}
 	if !l.sawNoResponse {
-		e.code = response.StatusCode
+		e.Code = response.StatusCode
 	}
 	l.lastWrites = slices.DeleteFunc(l.lastWrites, func(w numberedWrite) bool {
 		return !l.sawNoResponse || time.Since(w.recordedAt) > contract.OutageDelay
@@ -64,10 +66,10 @@ func (cp *ControlPlane) noteOutage() {
 	}
 	outage := &verdict.Outage{}
 	for _, w := range last {
-		w.decode()
-		command := w.command()
+		w.Decode()
+		command := w.Command()
 		digest := sha256.Sum256([]byte(verdict.Mask(command)))
-		outage.Requests = append(outage.Requests, verdict.Request{Number: w.number, Digest: fmt.Sprintf("%.8x", digest), Command: command, Status: w.code})
+		outage.Requests = append(outage.Requests, verdict.Request{Number: w.number, Digest: fmt.Sprintf("%.8x", digest), Command: command, Status: w.Code})
 	}
 	current.result.Outage = outage
 }

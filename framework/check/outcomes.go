@@ -176,7 +176,7 @@ func (r *running) buildFailure(failures []result.Outcome, end result.Outcome, lo
 	}
 	if r.cp != nil {
 		if end.State != verdict.Violated && !r.declared.Traffic {
-			r.cp.journal.rewind(r.findings[0].journal)
+			r.cp.journal.Rewind(r.findings[0].journal)
 		}
 		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
 	}

@@ -35,7 +35,7 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 	if othersPass || own {
 		bound = baselineWaitFactor*within - forStartup
 	}
-	defer n.journal.aside()()
+	defer n.journal.Aside()()
 	name := n.Name("pace")
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.otherNode(Host(lagging[0])), Labels: map[string]string{"app": name}, AnyName: true})
 	clients := make([]candidate.Client, len(lagging)) // use pods, because not every implementation serves the host network

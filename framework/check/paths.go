@@ -240,7 +240,7 @@ func (n *Network) withAvailableClients(probes []candidate.Probe) []candidate.Pro
 // local socket address, because the pod network may masquerade even traffic to a pod IP. The pod may be on any node.
 func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) (source netip.Addr) {
 	ginkgo.GinkgoHelper()
-	defer func() { n.journal.recording.SendsFrom(client, source) }()
+	defer func() { n.journal.Recording.SendsFrom(client, source) }()
 	n.withAvailableClients([]candidate.Probe{{From: client, To: netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, family), 0)}})
 	if known := AddressOf(n.description.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
 		return known

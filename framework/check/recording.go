@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/recording"
 	"github.com/service-conformance/conformance/internal/result/transcript"
@@ -15,13 +16,8 @@ import (
 
 // This file tells package recording what a traffic check does, and stores the transcript of each failure.
 
-type podAction struct {
-	action transcript.Action
-	pod    candidate.Pod
-}
-
 func (n *Network) notePod(action transcript.Action, pod candidate.Pod) {
-	n.journal.add(entry{pod: &podAction{action, pod}})
+	n.journal.Add(journal.Entry{Pod: &journal.PodAction{Action: action, Pod: pod}})
 }
 
 func (n *Network) noteReadiness(pod candidate.Pod, ready bool) {
@@ -32,28 +28,14 @@ func (n *Network) noteReadiness(pod candidate.Pod, ready bool) {
 	}
 }
 
-func (j *journal) record(e *entry) {
-	if e.pod != nil {
-		j.recording.ChangedPod(e.pod.action, e.pod.pod)
-	} else if e.writes() && !e.createsNamespace() {
-		j.recording.Wrote(func() transcript.Step {
-			e.decode()
-			return e.toTranscriptStep(false)
-		})
-	}
-}
-
 // noteAssertion records an assertion on traffic that ends the check if it fails.
 func (n *Network) noteAssertion(what string, cases []Case, outcomes [][]candidate.Outcome, failed bool) {
 	n.recordProbes(what, cases, outcomes)
 	if !failed {
-		n.journal.add(entry{passed: true})
+		n.journal.Add(journal.Entry{Passed: true})
 		return
 	}
-	nodes := n.Nodes()
-	n.journal.mu.Lock()
-	defer n.journal.mu.Unlock()
-	n.journal.nodes = nodes
+	n.journal.SetNodes(n.Nodes())
 }
 
 func (n *Network) recordProbes(what string, cases []Case, outcomes [][]candidate.Outcome) {
@@ -63,12 +45,12 @@ func (n *Network) recordProbes(what string, cases []Case, outcomes [][]candidate
 			passed = append(passed, recording.PassedWith(c.probe(), outcomes[i]))
 		}
 	}
-	n.journal.recording.Probed(what, passed)
+	n.journal.Recording.Probed(what, passed)
 }
 
 func (n *Network) recordingOf(what string, within time.Duration, c *Case, outcomes []candidate.Outcome) *recording.Case {
 	return &recording.Case{
-		History: n.journal.recording.History(), Nodes: n.plane.Nodes, Time: time.Now(), What: what, Within: within,
+		History: n.journal.Recording.History(), Nodes: n.plane.Nodes, Time: time.Now(), What: what, Within: within,
 		Probe: c.probe(), Outcomes: outcomes, Met: c.Want.Met, MetByFew: cmp.Or(c.Want.Still, &c.Want).Met,
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/internal/check/transport"
 )
 
 // If a write allocates a cluster IP for a Service that was created in the same second, kube-apiserver's repair loop may release the address
@@ -106,7 +108,7 @@ func (c *serverClock) waitUntilSecondEnds(created time.Time, get *http.Request, 
 	}
 	err := wait.PollUntilContextTimeout(get.Context(), time.Second/8, time.Second, true, func(context.Context) (bool, error) {
 		if response, err := send(get); err == nil {
-			_, _ = readBody(response) // drain the body, so that the connection is reused
+			_, _ = transport.ReadBody(response) // drain the body, so that the connection is reused
 			response.Body.Close()
 			c.now, _ = http.ParseTime(response.Header.Get("Date"))
 		}

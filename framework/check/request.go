@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/model/hazard"
 )
 
@@ -191,7 +192,7 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) Response {
 	doHelper.mark()
 	a, err := cp.Ask(ctx, method, path, contentType, body, options...)
-	if err != nil && method != http.MethodGet && servicePath.MatchString(path) {
+	if err != nil && method != http.MethodGet && transport.ServicePath.MatchString(path) {
 		cp.failIfAlwaysDropped(ctx, err, method+" "+path, func() error {
 			_, err := cp.roundTrip(ctx, method, path, contentType, body, options)
 			return err
@@ -215,7 +216,7 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 			return a, fmt.Errorf("%s %s: %w", method, path, err)
 		}
 		// A client without that right learns nothing of the candidate. A refusal of the object itself has causes.
-		if a.Code == http.StatusForbidden && !NoResponse(a.Code, a.message()) && (a.Status == nil || a.Status.Details == nil || len(a.Status.Details.Causes) == 0) {
+		if a.Code == http.StatusForbidden && !transport.NoResponse(a.Code, a.message()) && (a.Status == nil || a.Status.Details == nil || len(a.Status.Details.Causes) == 0) {
 			if !refusedByAdmission(a) {
 				Abort("%s (fixtures/rbac.yaml lists the required RBAC permissions)", a)
 			}
@@ -224,12 +225,12 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 		if refusedByPolicy(a) {
 			Abort("%s (rejected by an admission policy of this cluster, not by API validation)", a)
 		}
-		if answersOfBackend(path) {
+		if transport.AnswersOfBackend(path) {
 			return a, nil
 		}
 		switch {
 		case a.Code == http.StatusTooManyRequests:
-			pause := retryPause
+			pause := transport.RetryPause
 			if s, err := strconv.Atoi(a.Header.Get("Retry-After")); err == nil {
 				pause = time.Duration(s) * time.Second
 			}
@@ -239,7 +240,7 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 			case <-time.After(pause):
 			}
 			continue
-		case NoResponse(a.Code, a.message()), a.Code == http.StatusUnauthorized:
+		case transport.NoResponse(a.Code, a.message()), a.Code == http.StatusUnauthorized:
 			return a, withoutResponse{a}
 		}
 		return a, nil
@@ -293,7 +294,7 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 	}
 	defer response.Body.Close()
 	a := Response{Code: response.StatusCode, Header: response.Header, Request: method + " " + target, withheld: blocked != nil}
-	if a.Body, err = readBody(response); err != nil {
+	if a.Body, err = transport.ReadBody(response); err != nil {
 		return Response{}, err
 	}
 	for _, w := range response.Header.Values("Warning") {
@@ -301,16 +302,6 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 	}
 	err = a.decode()
 	return a, err
-}
-
-// readBody reads a response into a buffer that starts at the announced length.
-func readBody(response *http.Response) ([]byte, error) {
-	if read, ok := response.Body.(*bufferedBody); ok {
-		return read.data, read.err
-	}
-	body := bytes.NewBuffer(make([]byte, 0, min(max(response.ContentLength, 0), 1<<20)+bytes.MinRead))
-	_, err := body.ReadFrom(response.Body)
-	return body.Bytes(), err
 }
 
 // decode sets Service or Status from the body. API servers write the kind first, which saves parsing the body to find it.

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
@@ -65,10 +66,10 @@ func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace stri
 	if err != nil {
 		return // ignore the error here: the checks will run into it and report it
 	}
-	_ = wait.PollUntilContextTimeout(ctx, retryPause, reaction, false, func(ctx context.Context) (bool, error) {
+	_ = wait.PollUntilContextTimeout(ctx, transport.RetryPause, reaction, false, func(ctx context.Context) (bool, error) {
 		now, err := services.Get(ctx, svc.Name, metav1.GetOptions{})
 		if err == nil && now.ResourceVersion != svc.ResourceVersion && !reflect.DeepEqual(now.Status.LoadBalancer, svc.Status.LoadBalancer) {
-			found.Restrict(candidate.OverwrittenStatus, fmt.Sprintf("status.loadBalancer became %s when an EndpointSlice was added", mustJSON(now.Status.LoadBalancer)))
+			found.Restrict(candidate.OverwrittenStatus, fmt.Sprintf("status.loadBalancer became %s when an EndpointSlice was added", transport.MustJSON(now.Status.LoadBalancer)))
 		}
 		return found.Restricts(candidate.OverwrittenStatus), err
 	})

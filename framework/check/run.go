@@ -18,6 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/host"
+	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
@@ -140,7 +142,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	if err != nil {
 		Must(fmt.Errorf("control plane at %s: %w", lease.Access().URL, err))
 	}
-	defer cp.journal.end()
+	defer cp.journal.End()
 	defer cp.invariants.conclude()                                                          // if the check ends early
 	note(func(l *ledger) { l.pastSetUp = false })                                           // preparing the control plane is no change of the check
 	defer note(func(l *ledger) { current.failedInSetUp = !l.pastSetUp && !l.usedDeciding }) // before the cleanup deletes anything
@@ -151,7 +153,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 			net.recorder = timeline.NewRecorder(net.virtual)
 			current.recorder = net.recorder
 		}
-		defer func(r *running, shortage func() string) { r.shortage = cmp.Or(r.shortage, shortage()) }(current, meterHost())
+		defer func(r *running, shortage func() string) { r.shortage = cmp.Or(r.shortage, shortage()) }(current, host.Meter())
 		body.(TrafficBody)(ctx, net)
 	} else {
 		body.(Body)(ctx, cp)
@@ -238,7 +240,7 @@ func recordEvidence(e result.Evidence) {
 }
 
 func emit(e result.Event) {
-	stepReports.follow(e, &harness.Active)
+	progress.StepReports.Follow(e, &harness.Active)
 	if harness.Active.Sink != nil {
 		harness.Active.Sink(e)
 	}
@@ -259,7 +261,7 @@ func judge(report ginkgo.SpecReport) {
 		r.Evidence = append(r.Evidence, result.Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
 	}
 	if harness.Active.Requests > 0 && current.cp != nil {
-		r.Requests = current.cp.journal.commands(harness.Active.Requests)
+		r.Requests = current.cp.journal.Commands(harness.Active.Requests)
 	}
 	open := r.Verdict == result.Unknown && !r.Interrupted()
 	cutShort := slices.ContainsFunc(r.Outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then

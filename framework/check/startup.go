@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/result/recap"
 )
 
@@ -27,7 +28,7 @@ type startupRecorder struct {
 
 func (r startupRecorder) AddNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
 	added, err := r.NodeOwner.AddNode(ctx, node, proxy)
-	r.net.journal.add(entry{action: "added node " + node.Name + recap.ProxySettings(proxy)})
+	r.net.journal.Add(journal.Entry{Action: "added node " + node.Name + recap.ProxySettings(proxy)})
 	if err == nil && !proxy.Absent {
 		r.net.noteProxyStarted(added.Name)
 	}
@@ -40,7 +41,7 @@ func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy cand
 	if proxy.Rewrite {
 		action = "rewrote the configuration file of the running proxy on "
 	}
-	r.net.journal.add(entry{action: action + node + recap.ProxySettings(proxy)})
+	r.net.journal.Add(journal.Entry{Action: action + node + recap.ProxySettings(proxy)})
 	if err == nil && !proxy.Rewrite {
 		r.net.noteProxyStarted(node)
 	}
@@ -48,12 +49,12 @@ func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy cand
 }
 
 func (r startupRecorder) StopProxy(ctx context.Context, node string) error {
-	r.net.journal.add(entry{action: "killed the proxy on " + node})
+	r.net.journal.Add(journal.Entry{Action: "killed the proxy on " + node})
 	return r.NodeOwner.StopProxy(ctx, node)
 }
 
 func (r startupRecorder) Interfere(ctx context.Context, node string, what candidate.Interference) error {
-	r.net.journal.add(entry{action: fmt.Sprintf("interfered with node %s: %v", node, what)})
+	r.net.journal.Add(journal.Entry{Action: fmt.Sprintf("interfered with node %s: %v", node, what)})
 	return r.NodeOwner.Interfere(ctx, node, what)
 }
 

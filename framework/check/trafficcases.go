@@ -65,7 +65,7 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 	return from
 }
 
-// destinationOf describes the destination of c. trafficContext adds the Service's name later, from the check's recorded API requests.
+// destinationOf describes the destination of c. TrafficContext adds the Service's name later, from the check's recorded API requests.
 func (n *Network) destinationOf(c *Case) verdict.Place {
 	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeWithAddress(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).destinationKind; {
@@ -183,6 +183,6 @@ func (n *Network) failAndContinue(id spec.ID, uses []string, step string, within
 	ginkgo.GinkgoHelper()
 	recorded := n.toReportCases(step, within, relapses, cases, outcomes)
 	recordFailureAndContinue(Finding{
-		Requirement: id, Message: describeFailedCases(step, within, relapses, cases, outcomes), Uses: uses, Observations: recorded, Context: n.trafficContext(recorded),
+		Requirement: id, Message: describeFailedCases(step, within, relapses, cases, outcomes), Uses: uses, Observations: recorded, Context: n.journal.TrafficContext(recorded),
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
@@ -28,7 +29,7 @@ type Violation struct {
 	Within time.Duration
 
 	// requests are the requests that the check has sent, up to and including the one with the wrong response.
-	requests []*entry
+	requests []*journal.Entry
 }
 
 // Key returns a string that identifies the bug. It includes the requirement level, so a violated SHOULD cannot hide a violated MUST.
@@ -39,7 +40,7 @@ func (v *Violation) Key() string {
 // Trial calls run, which tests one of a check's many cases, and returns the wrong API responses that were detected automatically or passed to Violated
 // meanwhile. Those violations fail the check only if passed to Report. The requests that run sends are left out of the reports of other failures.
 func (cp *ControlPlane) Trial(run func()) (found []Violation) {
-	m, forget := cp.invariants, cp.journal.aside()
+	m, forget := cp.invariants, cp.journal.Aside()
 	earlier := m.swapViolations(nil)
 	defer func() { // deferred, so that the violations are kept even if run aborts the check
 		rest := m.swapViolations(nil)
@@ -59,7 +60,7 @@ func (cp *ControlPlane) Violating() bool {
 
 // Unlisted runs the callback and leaves the requests that it sends out of failure reports. Use it, for example, for a cleanup.
 func (cp *ControlPlane) Unlisted(steps func()) {
-	defer cp.journal.aside()()
+	defer cp.journal.Aside()()
 	steps()
 }
 
@@ -75,27 +76,19 @@ func (cp *ControlPlane) Violated(a Response, v Violation) {
 	if a.withheld {
 		return
 	}
-	cp.journal.mu.Lock()
-	e := cp.journal.entryOf(a)
-	if e != nil {
-		e.within = max(e.within, v.Within)
-	}
-	cp.journal.mu.Unlock()
+	e := cp.journal.Find(a.Request, a.Code, a.Body, v.Within)
 	a.Warnings = nil
 	v.Observed = cmp.Or(v.Observed, a.observation().Text)
 	cp.invariants.add(e, v)
 }
 
-func (m *invariants) add(wrong *entry, v Violation) {
+func (m *invariants) add(wrong *journal.Entry, v Violation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if slices.ContainsFunc(m.violations, func(w Violation) bool { return w.Key() == v.Key() }) || v.requirement() == "" {
 		return
 	}
-	j := m.cp.journal
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	v.requests = slices.Clone(j.entries[:cmp.Or(slices.Index(j.entries, wrong)+1, len(j.entries))])
+	v.requests = m.cp.journal.UpTo(wrong)
 	m.violations = append(m.violations, v)
 }
 
@@ -162,27 +155,25 @@ func (cp *ControlPlane) FailsRun(v Violation) bool {
 
 func (cp *ControlPlane) findingForViolation(v Violation) Finding {
 	wrong := v.requests[len(v.requests)-1]
-	cp.journal.mu.Lock()
-	request := wrong.toRecapRequest()
-	cp.journal.mu.Unlock()
+	request := cp.journal.Decoded(wrong)
 	c := verdict.Case{
-		Subject: v.Subject, Request: wrong.method + " " + wrong.target, Breaks: v.Breaks, Facts: request.Facts(v.Field),
+		Subject: v.Subject, Request: wrong.Method + " " + wrong.Target, Breaks: v.Breaks, Facts: request.Facts(v.Field),
 		Expected: verdict.Observation{Text: v.Expected}, Observed: verdict.Observation{Text: v.Observed},
 	}
 	f := Finding{Requirement: v.requirement(), Message: gomegatext.Describe(v.Subject, v.Expected, v.Observed)}
-	f.journal = &journal{entries: v.requests, mismatch: mismatch{entry: wrong, message: f.Message}, obstacle: cp.journal.obstacle}
+	var expected []transcript.Condition
 	c.Facts.Value = ""
 	switch {
 	case v.Kind == "" && request.Accepted(), v.Kind == bug.Duplicate:
-		c.Facts.Observed, f.journal.mismatch.conditions = cmp.Or(v.Kind, bug.Accepted), []transcript.Condition{matches(transcript.Status, "^[45]")}
+		c.Facts.Observed, expected = cmp.Or(v.Kind, bug.Accepted), []transcript.Condition{matches(transcript.Status, "^[45]")}
 	case v.Kind == bug.Status(request.Code): // rejected, but with the wrong status
-		c.Facts.Observed, f.journal.mismatch.conditions = v.Kind, []transcript.Condition{matches(transcript.Status, "^4")}
+		c.Facts.Observed, expected = v.Kind, []transcript.Condition{matches(transcript.Status, "^4")}
 	case !request.Accepted():
-		c.Facts.Observed, f.journal.mismatch.conditions = cmp.Or(v.Kind, bug.Status(request.Code)), []transcript.Condition{matches(transcript.Status, "^2")}
+		c.Facts.Observed, expected = cmp.Or(v.Kind, bug.Status(request.Code)), []transcript.Condition{matches(transcript.Status, "^2")}
 	default:
 		c.Facts.Observed = v.Kind
 	}
-	f.Observations = []verdict.Case{c}
+	f.Observations, f.journal = []verdict.Case{c}, cp.journal.EndingWrong(v.requests, f.Message, expected)
 	f.Context = cp.contextOfAPIFailure(f.journal, &result.Outcome{Requirement: f.Requirement, Evidence: f.Message})
 	return f
 }
@@ -195,11 +186,9 @@ func (m *invariants) isAlreadyReported(v *Violation) bool {
 			failed = current.requirementsUnderTest()
 		}
 	})
-	j := m.cp.journal
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	rejected := m.cp.journal.IsLastRejected(v.requests[len(v.requests)-1])
 	return slices.ContainsFunc(failed, func(id spec.ID) bool {
-		return bug.Same(id, v.requirement(), slices.Contains(v.Breaks, id) || v.requests[len(v.requests)-1] == j.mismatch.entry)
+		return bug.Same(id, v.requirement(), slices.Contains(v.Breaks, id) || rejected)
 	})
 }
 

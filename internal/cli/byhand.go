@@ -10,13 +10,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 // maxShownRequests limits the requests printed for a check, because filling a Service CIDR takes thousands of similar ones.
@@ -34,7 +34,7 @@ func printManualSteps(ctx context.Context, out io.Writer, id spec.ID, language s
 	fmt.Fprintln(out, "\n"+words.In(language, "explain-taken"))
 	seen := map[string]bool{}
 	err = runner.Run(ctx, runner.Options{
-		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(), Requests: maxShownRequests,
+		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: buildversion.String(), Requests: maxShownRequests,
 		Sink: func(e result.Event) {
 			r := e.Result
 			if r == nil || seen[r.Check] || !slices.Contains(r.Requirements, id) { // print a check once, not for each Service CIDR

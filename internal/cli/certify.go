@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/run/anonymize"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 	"github.com/service-conformance/conformance/internal/util/owned"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
@@ -117,7 +117,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 		return harnessError("anonymize the bundle: %w", err)
 	}
 	archive, err := bundle.Seal(dir, bundle.Manifest{
-		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: publications.Digest(), Reproduce: commandLine(arguments),
+		Created: time.Now().UTC().Truncate(time.Second), Suite: buildversion.String(), Program: program, Catalogue: publications.Digest(), Reproduce: commandLine(arguments),
 	}, key)
 	if err != nil {
 		return harnessError("%w", err)

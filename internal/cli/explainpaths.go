@@ -7,12 +7,12 @@ import (
 	"io"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 // explainOmittedPaths prints the traffic paths that the checks of requirement id cannot test on a cluster with two nodes and no
@@ -24,7 +24,7 @@ func explainOmittedPaths(ctx context.Context, out io.Writer, id spec.ID, languag
 	}
 	var omitted []result.Omission
 	err = runner.Run(ctx, runner.Options{
-		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(),
+		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: buildversion.String(),
 		Sink: func(e result.Event) {
 			if e.Result == nil {
 				return

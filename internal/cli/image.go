@@ -11,10 +11,10 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/tier/agent/binary"
 	"github.com/service-conformance/conformance/internal/tier/agent/embedded"
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
@@ -31,7 +31,7 @@ func newImage() *cobra.Command {
 
 func newImageBuild() *cobra.Command {
 	f := &imageFlags{}
-	output, tag := "conformance-agent.tar", image.Reference(check.BuildVersion())
+	output, tag := "conformance-agent.tar", image.Reference(buildversion.String())
 	cmd := &cobra.Command{
 		Use:   "build",
 		Short: "write an image to an archive; no container engine is needed",

@@ -14,7 +14,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
@@ -22,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 	"github.com/service-conformance/conformance/internal/util/redact"
@@ -244,7 +244,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if !p.Part {
 		target.PreviewTo = p.Out
 		program, _ := executableDigest() // if the binary cannot be read, the suite's version identifies it instead
-		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
+		target.Invocation = &report.Invocation{Program: cmp.Or(program, buildversion.String()), Cluster: c.Identity(ctx)}
 	}
 	target.Annotate = func(run *report.Run) {
 		f.bundle.AddCluster(ctx, source, t.outsideFile)

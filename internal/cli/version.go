@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 func newVersion() *cobra.Command {
@@ -22,7 +22,7 @@ func newVersion() *cobra.Command {
 }
 
 func printVersion(out io.Writer) {
-	fmt.Fprintf(out, "conformance %s %s %s/%s\n", check.BuildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintf(out, "conformance %s %s %s/%s\n", buildversion.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	fmt.Fprintf(out, "catalogue %s\n", publications.Digest())
 	fmt.Fprintf(out, "catalogue version %s\n", catalogues.Name(publications.Digest()))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -61,7 +62,7 @@ func (c *failureCause) isControlOf(f *finding) bool {
 // groupByCause assigns each failed probe to a cause. It calls shrinkAndAssign for the probes that no earlier cause explains.
 func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (finding, bool)) (causes []*failureCause) {
 	for done, f := range all {
-		check.Progress(done, len(all), "failures diagnosed")
+		progress.Count(done, len(all), "failures diagnosed")
 		i := slices.IndexFunc(causes, func(c *failureCause) bool { return c.explains(&f, inHistory) })
 		if i < 0 {
 			named, hasRequirement := shrinkAndAssign(f)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
@@ -58,7 +59,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	st.unrelatedTraffic.endBatch() // stop probing unrelated open connections, because they need not survive the idle periods
 	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand()}
 	w.Connect = func(due []int) (backends []string) {
-		check.Progress(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
+		progress.Count(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
 		var probes []candidate.Probe
 		for _, k := range due {
 			t := &trials[watched[k]]

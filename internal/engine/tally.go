@@ -1,6 +1,6 @@
 package engine
 
-import "github.com/service-conformance/conformance/framework/check"
+import "github.com/service-conformance/conformance/internal/check/progress"
 
 // tally counts the scenario states and probes that a check has tested, for the progress line and the verdict.
 type tally struct {
@@ -14,5 +14,5 @@ type tally struct {
 
 func (t *tally) advance(states int) {
 	t.statesDone += states
-	check.Progress(t.statesDone, t.statesPlanned, "scenario steps")
+	progress.Count(t.statesDone, t.statesPlanned, "scenario steps")
 }

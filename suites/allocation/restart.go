@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
@@ -103,7 +104,7 @@ func createServicesDuringDisruption(ctx context.Context, cp *check.ControlPlane,
 			_, err := cp.Client().CoreV1().Services(cp.Namespace()).Create(ctx, check.Service(cp.Name("storm")), metav1.CreateOptions{})
 			refused := apierrors.IsInvalid(err) || apierrors.IsInternalError(err) && !begun.Load()
 			switch {
-			case refused && !check.HasNoResponse(err):
+			case refused && !transport.HasNoResponse(err):
 				Expect(err).NotTo(HaveOccurred(), "creating a Service with a dynamically allocated cluster IP")
 			case err != nil && !begun.Load() && !check.Transient(err):
 				check.Must(err) // the server has not been disrupted yet, so a retry would fail too

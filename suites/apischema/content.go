@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/transport"
 )
 
 type rawResponse struct {
@@ -57,7 +58,7 @@ func requestWithHeaders(ctx context.Context, cp *check.ControlPlane, method, pat
 	var b bytes.Buffer
 	_, err = b.ReadFrom(response.Body)
 	check.Must(err)
-	if check.NoResponse(response.StatusCode, b.String()) {
+	if transport.NoResponse(response.StatusCode, b.String()) {
 		check.Abort("%s %s: %d: %s", method, path, response.StatusCode, b.String())
 	}
 	media, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))

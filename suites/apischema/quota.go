@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // quotaNamespace is a namespace with a ResourceQuota that limits one resource.
@@ -32,7 +33,7 @@ func newQuotaNamespace(ctx context.Context, cp *check.ControlPlane, name corev1.
 	q := quotaNamespace{cp, cp.NewNamespace(ctx)}
 	q.writeQuota(ctx, cp.Client().CoreV1().RESTClient().Post(), name, "0")
 	q.expectAdmission(ctx, "a Service under a quota of zero", false, q.createServiceFunc(ctx, limited, metav1.DryRunAll))
-	q.writeQuota(ctx, cp.Client().CoreV1().RESTClient().Put().Name(check.QuotaName), name, "1")
+	q.writeQuota(ctx, cp.Client().CoreV1().RESTClient().Put().Name(testobjects.QuotaName), name, "1")
 	q.expectAdmission(ctx, "a Service under a quota of one", true, q.createServiceFunc(ctx, limited, metav1.DryRunAll))
 	return q
 }
@@ -42,11 +43,11 @@ func (q quotaNamespace) writeQuota(ctx context.Context, request *rest.Request, n
 	ginkgo.GinkgoHelper()
 	hard := corev1.ResourceList{name: resource.MustParse(limit)}
 	object := &corev1.ResourceQuota{
-		ObjectMeta: metav1.ObjectMeta{Name: check.QuotaName}, Spec: corev1.ResourceQuotaSpec{Hard: hard}, Status: corev1.ResourceQuotaStatus{Hard: hard, Used: corev1.ResourceList{name: {}}},
+		ObjectMeta: metav1.ObjectMeta{Name: testobjects.QuotaName}, Spec: corev1.ResourceQuotaSpec{Hard: hard}, Status: corev1.ResourceQuotaStatus{Hard: hard, Used: corev1.ResourceList{name: {}}},
 	}
 	err := request.Namespace(q.namespace).Resource("resourcequotas").Body(object).Do(ctx).Error()
 	if err == nil {
-		err = q.cp.Client().CoreV1().RESTClient().Put().Namespace(q.namespace).Resource("resourcequotas").Name(check.QuotaName).SubResource("status").Body(object).Do(ctx).Error()
+		err = q.cp.Client().CoreV1().RESTClient().Put().Namespace(q.namespace).Resource("resourcequotas").Name(testobjects.QuotaName).SubResource("status").Body(object).Do(ctx).Error()
 	}
 	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
 		check.LeaveUnjudged("the permissions of fixtures/rbac.yaml", "cannot create a ResourceQuota: %v", err)

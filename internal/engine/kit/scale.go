@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/progress"
 )
 
 // ByWriters runs f(0) … f(n-1), a few at a time. A hundred concurrent requests would make a slow API server time out, even for other checks.
@@ -13,7 +14,7 @@ func ByWriters(n int, f func(i int)) {
 	check.Concurrently(writers, func(w int) {
 		for i := w; i < n; i += writers {
 			f(i)
-			check.Progress(int(done.Add(1)), n, "objects")
+			progress.Count(int(done.Add(1)), n, "objects")
 		}
 	})
 }

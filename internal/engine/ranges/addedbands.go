@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/progress"
 )
 
 // The Service CIDR of most clusters is too large to fill. So the check adds a ServiceCIDR, which the same formula splits into a lower (static) and an
@@ -68,7 +69,7 @@ func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills [
 	ginkgo.GinkgoHelper()
 	elsewhere, needed := 0, 0
 	for idle := 0; idle < check.TrialsUntil(minCIDRShare); idle++ {
-		check.Progress(needed+idle, len(fills)*(unreservedCount+minBandSize)+check.TrialsUntil(minCIDRShare), "allocations")
+		progress.Count(needed+idle, len(fills)*(unreservedCount+minBandSize)+check.TrialsUntil(minCIDRShare), "allocations")
 		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 		if !a.Accepted() {
 			check.Abort("a Service was rejected although several ServiceCIDRs have free addresses: %s", a)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/progress"
 )
 
 // The split of a range into a lower (static) and an upper (dynamic) band can be tested without filling the range. Services are created
@@ -202,7 +203,7 @@ func createAndDelete[T any](ctx context.Context, cp *check.ControlPlane, n, clie
 		Expect(a).To(check.BeAccepted())
 		mu.Lock()
 		all = append(all, of(a.Service)...)
-		check.Progress(min(len(all), n), n, "allocations")
+		progress.Count(min(len(all), n), n, "allocations")
 		enough := len(all) >= n
 		mu.Unlock()
 		Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/progress"
 )
 
 // Filled records the addresses that dynamic allocation returned until the Service CIDR was exhausted.
@@ -82,7 +83,7 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 			break
 		}
 		f.sequentialAddrs = append(f.sequentialAddrs, ClusterIP(a))
-		check.Progress(len(f.sequentialAddrs), most-1-len(f.alreadyInUse)-len(f.concurrentAddrs), "last addresses")
+		progress.Count(len(f.sequentialAddrs), most-1-len(f.alreadyInUse)-len(f.concurrentAddrs), "last addresses")
 	}
 	f.abortIfCIDRIsShared(ctx, cp)
 	f.abortIfReservationIgnored()
@@ -123,7 +124,7 @@ func (f *Filled) fillConcurrently(ctx context.Context, cp *check.ControlPlane, n
 			if a.Accepted() {
 				f.overtakenCounts[len(f.concurrentAddrs)] = len(f.concurrentAddrs) - received
 				f.concurrentAddrs = append(f.concurrentAddrs, ClusterIP(a))
-				check.Progress(len(f.concurrentAddrs), n, "addresses")
+				progress.Count(len(f.concurrentAddrs), n, "addresses")
 			} else {
 				refused = a
 			}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
@@ -96,7 +97,7 @@ func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []ne
 	for i, addr := range addrs {
 		labels := deletionShardLabels(i % fillClientCount)
 		f.reservedAddrs[addr] = true
-		check.Progress(len(f.reservedAddrs), len(addrs), "reservations")
+		progress.Count(len(f.reservedAddrs), len(addrs), "reservations")
 		creating.Go(func() error {
 			ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: labels}}
 			Foreign()(ip)
@@ -117,7 +118,7 @@ func deletionShardLabels(client int) map[string]string {
 func deleteReservations(ctx context.Context, cp *check.ControlPlane, total int) {
 	var pages atomic.Int64
 	check.Concurrently(fillClientCount, func(client int) {
-		deleteReservationShard(ctx, cp, client, func() { check.Progress(min(total, int(pages.Add(1))*deletePageSize), total, "reservations deleted") })
+		deleteReservationShard(ctx, cp, client, func() { progress.Count(min(total, int(pages.Add(1))*deletePageSize), total, "reservations deleted") })
 	})
 }
 

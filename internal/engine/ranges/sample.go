@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/progress"
 )
 
 // sampleAddresses creates at least n Services and returns their cluster IPs, the first ones in allocation order. It deletes each
@@ -26,7 +27,7 @@ func sampleAddresses(ctx context.Context, cp *check.ControlPlane, n int) (addrs 
 		a := cp.Create(ctx, check.Service(cp.Name("sample"), check.Unserved(), cp.InBulk(ctx)))
 		Expect(a).To(check.BeAccepted())
 		addrs = append(addrs, ClusterIP(a))
-		check.Progress(len(addrs), n, "addresses")
+		progress.Count(len(addrs), n, "addresses")
 	}
 	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", len(addrs), addrs[:min(n, 8)]), cp.CIDR(), distinctAddresses(addrs), 0)
 	return addrs

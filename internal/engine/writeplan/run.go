@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
@@ -97,7 +98,7 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 			failed = append(failed, composed)
 		}
 		done += len(b)
-		check.Progress(done, len(cases), "writes")
+		progress.Count(done, len(cases), "writes")
 	}
 	for _, c := range failed {
 		r.runBatch(ctx, batch{c})

@@ -12,11 +12,11 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/tier/agent/binary"
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
@@ -52,7 +52,7 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	tag := image.Reference(check.BuildVersion() + "-" + strings.TrimPrefix(digest, "sha256:")[:12])
+	tag := image.Reference(buildversion.String() + "-" + strings.TrimPrefix(digest, "sha256:")[:12])
 	r.AgentImage = tag
 	a.imageArchive = sync.OnceValues(func() (string, error) {
 		archive := filepath.Join(r.tempDir.Path, "agent.tar")

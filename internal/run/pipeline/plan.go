@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 // Plan is a validated run configuration, together with the checks that it selects.
@@ -116,7 +116,7 @@ func (p *Plan) newRun() report.Run {
 		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all), Plan: p.ShardPlan}
 	}
 	return report.Run{
-		SuiteVersion: check.BuildVersion(), Candidate: candidate.Description{Tier: p.Tier, Capabilities: []spec.Capability{}},
+		SuiteVersion: buildversion.String(), Candidate: candidate.Description{Tier: p.Tier, Capabilities: []spec.Capability{}},
 		Started: time.Now(), Seed: p.Seed, Planned: p.Checks, Selection: s, Submitter: p.Submitter, RequireComplete: p.RequireComplete,
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result"
@@ -17,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/absent"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
+	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 // seed is the random seed of every job. It is fixed so that scorecards are reproducible.
@@ -93,7 +93,7 @@ func prepareJob(j *job) (*runningJob, error) {
 	}
 	selection.KnownBugs = w.Run.KnownBugs()
 	w.runnerTurn = runner.Turn{
-		Options: runner.Options{Selection: selection, Candidate: overriddenDeclarations{c, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion()},
+		Options: runner.Options{Selection: selection, Candidate: overriddenDeclarations{c, j.Declared}, RunID: RunID, Seed: seed, Version: buildversion.String()},
 		Take:    func() bool { return !w.Caught },
 	}
 	if j.Only != nil {

@@ -1,4 +1,4 @@
-package check
+package buildversion
 
 import (
 	"runtime/debug"

@@ -1,4 +1,4 @@
-package check
+package journal
 
 import (
 	"fmt"
@@ -10,55 +10,50 @@ import (
 	"strings"
 )
 
-// CommandOf formats a request to this API server as a kubectl or curl command, for checks that build their own failure message.
-func (cp *ControlPlane) CommandOf(method, path, contentType string, body []byte, options ...RequestOption) string {
-	return (&entry{server: cp.server, method: method, target: targetOf(path, options), contentType: contentType, body: body}).commandWithServer()
-}
-
-// commandWithServer returns the command, with a note on which API server got the request if there are several.
-func (e *entry) commandWithServer() string {
-	if e.server == "" {
-		return e.command()
+// CommandWithServer returns the command, with a note on which API server got the request if there are several.
+func (e *Entry) CommandWithServer() string {
+	if e.Server == "" {
+		return e.Command()
 	}
-	return e.command() + " # through the " + e.server
+	return e.Command() + " # through the " + e.Server
 }
 
-// command formats the request for kubectl, or for curl if kubectl cannot express it. A DNS query is formatted for dig.
-func (e *entry) command() string {
-	if q := e.question; q.Name != "" {
+// Command formats the request for kubectl, or for curl if kubectl cannot express it. A DNS query is formatted for dig.
+func (e *Entry) Command() string {
+	if q := e.Question; q.Name != "" {
 		if q.From.Name != "" {
 			return fmt.Sprintf("dig +search %s %s # in a pod like %s", q.Type, q.Name, q.From)
 		}
 		return fmt.Sprintf("dig +search %s %s # in a pod", q.Type, q.Name)
 	}
-	if name := metadataNamePattern.FindSubmatch(e.body); name != nil && e.createsNamespace() {
+	if name := metadataNamePattern.FindSubmatch(e.Body); name != nil && e.createsNamespace() {
 		return "kubectl create namespace " + string(name[1])
 	}
 	if command := e.idiomaticCommand(); command != "" {
 		return command
 	}
-	raw := fmt.Sprintf("--raw %s", shellQuote([]byte(e.target)))
+	raw := fmt.Sprintf("--raw %s", shellQuote([]byte(e.Target)))
 	switch {
-	case e.method == http.MethodGet && len(e.body) == 0:
+	case e.Method == http.MethodGet && len(e.Body) == 0:
 		return "kubectl get " + raw
-	case e.method == http.MethodDelete && len(e.body) == 0:
+	case e.Method == http.MethodDelete && len(e.Body) == 0:
 		return "kubectl delete " + raw
-	case e.method == http.MethodPost && isJSON(e.contentType):
-		return "kubectl create " + raw + " -f - <<<" + shellQuote(e.body)
-	case e.method == http.MethodPut && isJSON(e.contentType):
-		return "kubectl replace " + raw + " -f - <<<" + shellQuote(e.body)
+	case e.Method == http.MethodPost && isJSON(e.ContentType):
+		return "kubectl create " + raw + " -f - <<<" + shellQuote(e.Body)
+	case e.Method == http.MethodPut && isJSON(e.ContentType):
+		return "kubectl replace " + raw + " -f - <<<" + shellQuote(e.Body)
 	}
-	command := fmt.Sprintf("curl -X %s %s", e.method, shellQuote([]byte(kubectlProxyURL+e.target)))
-	if len(e.body) > 0 {
-		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.contentType, shellQuote(e.body))
+	command := fmt.Sprintf("curl -X %s %s", e.Method, shellQuote([]byte(kubectlProxyURL+e.Target)))
+	if len(e.Body) > 0 {
+		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.ContentType, shellQuote(e.Body))
 	}
 	return command + " # requires a running kubectl proxy"
 }
 
 var metadataNamePattern = regexp.MustCompile(`"metadata":\{"name":"([a-z0-9-]+)"`)
 
-func (e *entry) createsNamespace() bool {
-	return e.method == http.MethodPost && e.target == "/api/v1/namespaces"
+func (e *Entry) createsNamespace() bool {
+	return e.Method == http.MethodPost && e.Target == "/api/v1/namespaces"
 }
 
 const kubectlProxyURL = "http://localhost:8001"
@@ -69,8 +64,8 @@ func isJSON(contentType string) bool {
 }
 
 // idiomaticCommand formats a request for Services or EndpointSlices without --raw. It returns "" if no such command is equivalent.
-func (e *entry) idiomaticCommand() string {
-	path, query, _ := strings.Cut(e.target, "?")
+func (e *Entry) idiomaticCommand() string {
+	path, query, _ := strings.Cut(e.Target, "?")
 	parts, resource := strings.Split(strings.Trim(path, "/"), "/"), "service"
 	if rest, of := strings.CutPrefix(path, "/apis/discovery.k8s.io/v1/"); of {
 		parts, resource = append([]string{"api", "v1"}, strings.Split(strings.Trim(rest, "/"), "/")...), "endpointslice"
@@ -109,20 +104,20 @@ func (e *entry) idiomaticCommand() string {
 	}
 	patches := map[string]string{"application/json-patch+json": "json", "application/merge-patch+json": "merge", "application/strategic-merge-patch+json": "strategic"}
 	switch {
-	case e.method == http.MethodPost && name == "" && isJSON(e.contentType):
-		return "kubectl create" + flags + " -f - <<<" + shellQuote(e.body)
-	case e.method == http.MethodPut && isJSON(e.contentType):
-		return "kubectl replace" + flags + " -f - <<<" + shellQuote(e.body)
-	case e.method == http.MethodGet && name == "" && flags == " -n "+parts[3]:
+	case e.Method == http.MethodPost && name == "" && isJSON(e.ContentType):
+		return "kubectl create" + flags + " -f - <<<" + shellQuote(e.Body)
+	case e.Method == http.MethodPut && isJSON(e.ContentType):
+		return "kubectl replace" + flags + " -f - <<<" + shellQuote(e.Body)
+	case e.Method == http.MethodGet && name == "" && flags == " -n "+parts[3]:
 		return "kubectl get " + resource + "s" + flags + " -o yaml"
-	case e.method == http.MethodGet && name != "":
+	case e.Method == http.MethodGet && name != "":
 		return "kubectl get " + resource + flags + name + " -o yaml"
-	case e.method == http.MethodDelete && name != "" && len(e.body) == 0:
+	case e.Method == http.MethodDelete && name != "" && len(e.Body) == 0:
 		return "kubectl delete " + resource + flags + name
-	case e.method == http.MethodPatch && strings.HasPrefix(e.contentType, "application/apply-patch"):
-		return "kubectl apply --server-side" + flags + " -f - <<<" + shellQuote(e.body)
-	case e.method == http.MethodPatch && patches[e.contentType] != "":
-		return "kubectl patch " + resource + flags + name + " --type=" + patches[e.contentType] + " -p " + shellQuote(e.body)
+	case e.Method == http.MethodPatch && strings.HasPrefix(e.ContentType, "application/apply-patch"):
+		return "kubectl apply --server-side" + flags + " -f - <<<" + shellQuote(e.Body)
+	case e.Method == http.MethodPatch && patches[e.ContentType] != "":
+		return "kubectl patch " + resource + flags + name + " --type=" + patches[e.ContentType] + " -p " + shellQuote(e.Body)
 	}
 	return ""
 }

@@ -1,4 +1,5 @@
-package check
+// Package progress tells the run how far the current check has come.
+package progress
 
 import (
 	"sync"
@@ -13,9 +14,9 @@ const (
 	minReportedWait     = 5 * time.Second
 )
 
-// Progress shows a count in the progress line, such as "1,200 of 4,094 addresses". It is cheap and safe for concurrent use.
-func Progress(done, total int, unit string) {
-	stepReports.send(result.Step{Done: done, Total: total, Unit: unit}, time.Now())
+// Count shows a count in the progress line, such as "1,200 of 4,094 addresses". It is cheap and safe for concurrent use.
+func Count(done, total int, unit string) {
+	StepReports.Send(result.Step{Done: done, Total: total, Unit: unit}, time.Now())
 }
 
 // stepReporter rate-limits the progress reports of the running check, and drops any that arrive after the check's result.
@@ -25,10 +26,10 @@ type stepReporter struct {
 	lastEvent result.Event
 }
 
-var stepReports stepReporter
+var StepReports stepReporter
 
-// follow is called with each start and result event, to track which check is running.
-func (r *stepReporter) follow(e result.Event, s *harness.Setup) {
+// Follow is called with each start and result event, to track which check is running.
+func (r *stepReporter) Follow(e result.Event, s *harness.Setup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sink = nil
@@ -37,7 +38,7 @@ func (r *stepReporter) follow(e result.Event, s *harness.Setup) {
 	}
 }
 
-func (r *stepReporter) send(s result.Step, now time.Time) {
+func (r *stepReporter) Send(s result.Step, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	due := s.Wait >= minReportedWait

@@ -1,4 +1,4 @@
-package check
+package journal
 
 import (
 	"fmt"
@@ -35,51 +35,51 @@ func TestRequestsAreRepeatedWithTheSameMethod(t *testing.T) {
 		{http.MethodGet, "/apis/discovery.k8s.io/v1/endpointslices", "", "", "kubectl get --raw '/apis/discovery.k8s.io/v1/endpointslices'"},
 		{http.MethodPatch, services + "/app", "text/plain", "x", `curl -X PATCH 'http://localhost:8001` + services + `/app' -H 'Content-Type: text/plain' --data-binary 'x' # requires a running kubectl proxy`},
 	} {
-		e := entry{method: c.method, target: c.target, contentType: c.contentType, body: []byte(c.body)}
-		if got := e.command(); got != c.want {
+		e := Entry{Method: c.method, Target: c.target, ContentType: c.contentType, Body: []byte(c.body)}
+		if got := e.Command(); got != c.want {
 			t.Errorf("%s %s: got\n%s\nwant\n%s", c.method, c.target, got, c.want)
 		}
 	}
 }
 
 func TestTheJournalKeepsTheSetupAndCollapsesLoops(t *testing.T) {
-	var j journal
-	j.add(entry{method: http.MethodDelete, target: "/setup"})
-	j.add(entry{method: http.MethodGet, target: "/early"})
+	var j Journal
+	j.Add(Entry{Method: http.MethodDelete, Target: "/setup"})
+	j.Add(Entry{Method: http.MethodGet, Target: "/early"})
 	for i := range 100 {
-		j.add(entry{method: http.MethodDelete, target: fmt.Sprint("/fill-", i)})
+		j.Add(Entry{Method: http.MethodDelete, Target: fmt.Sprint("/fill-", i)})
 	}
-	j.add(entry{server: "second API server", method: http.MethodGet, target: "/late"})
+	j.Add(Entry{Server: "second API server", Method: http.MethodGet, Target: "/late"})
 	want := []string{
 		"kubectl delete --raw '/setup'", "kubectl delete --raw '/fill-0'", "kubectl delete --raw '/fill-1'", "# and 98 more like it",
 		"kubectl get --raw '/late' # through the second API server",
 	}
-	if got := j.commands(maxCommands); !slices.Equal(got, want) {
+	if got := j.Commands(maxCommands); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
-	if got := j.commands(3); !slices.Equal(got, []string{want[0], "# more requests are left out", want[4]}) {
+	if got := j.Commands(3); !slices.Equal(got, []string{want[0], "# more requests are left out", want[4]}) {
 		t.Errorf("with a limit of 3, got %q", got)
 	}
 }
 
 func TestTheJournalIsBounded(t *testing.T) {
-	var j journal
+	var j Journal
 	for range 3 * maxEntries {
-		j.add(entry{method: http.MethodGet, target: "/"})
+		j.Add(Entry{Method: http.MethodGet, Target: "/"})
 	}
-	if len(j.entries) > maxEntries || j.entries[0].serial != 1 || j.transcript().Obstacle != tooManyRequests {
+	if len(j.entries) > maxEntries || j.entries[0].serial != 1 || j.transcript().Obstacle != TooManyRequests {
 		t.Errorf("%d entries from serial %d, obstacle %q", len(j.entries), j.entries[0].serial, j.obstacle)
 	}
 }
 
 func TestTheJournalForgetsRetriesThatChangedNothing(t *testing.T) {
-	var j journal
-	j.add(entry{method: http.MethodPatch, target: "/cause", code: http.StatusOK})
+	var j Journal
+	j.Add(Entry{Method: http.MethodPatch, Target: "/cause", Code: http.StatusOK})
 	previous := -1
 	for i, code := range []int{http.StatusConflict, http.StatusCreated, http.StatusConflict, http.StatusConflict} {
-		previous = j.beginAttempt(previous, time.Second)
-		j.add(entry{method: http.MethodPost, target: fmt.Sprint("/attempt", i), code: code})
-		j.endAttempt()
+		previous = j.BeginAttempt(previous, time.Second)
+		j.Add(Entry{Method: http.MethodPost, Target: fmt.Sprint("/attempt", i), Code: code})
+		j.EndAttempt()
 	}
 	var got []string
 	for _, step := range j.transcript().Steps {
@@ -91,16 +91,16 @@ func TestTheJournalForgetsRetriesThatChangedNothing(t *testing.T) {
 }
 
 func TestTheJournalForgetsControlsAndCleanup(t *testing.T) {
-	var j journal
-	add := func(name string) { j.add(entry{method: http.MethodGet, target: "/" + name}) }
+	var j Journal
+	add := func(name string) { j.Add(Entry{Method: http.MethodGet, Target: "/" + name}) }
 	add("step")
-	end := j.aside()
+	end := j.Aside()
 	add("control")
 	end()
 	add("next")
-	j.end()
+	j.End()
 	add("cleanup")
-	if got := strings.Join(j.commands(maxCommands), "; "); got != "kubectl get --raw '/step'; kubectl get --raw '/next'" {
+	if got := strings.Join(j.Commands(maxCommands), "; "); got != "kubectl get --raw '/step'; kubectl get --raw '/next'" {
 		t.Errorf("got %s", got)
 	}
 }

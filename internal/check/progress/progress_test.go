@@ -1,4 +1,4 @@
-package check
+package progress
 
 import (
 	"slices"
@@ -15,15 +15,15 @@ func TestStepsAreLimitedAndSentOnlyOnRequest(t *testing.T) {
 		var got []result.Step
 		var now time.Time
 		s := &harness.Setup{ReportSteps: asked, Sink: func(e result.Event) { got = append(got, *e.Step) }}
-		r.follow(result.Event{Time: now}, s)
+		r.Follow(result.Event{Time: now}, s)
 		for i := range 25 {
 			now = now.Add(countReportInterval / 10)
-			r.send(result.Step{Done: i + 1, Total: 25}, now)
+			r.Send(result.Step{Done: i + 1, Total: 25}, now)
 		}
-		r.send(result.Step{Wait: time.Second}, now)
-		r.send(result.Step{Wait: time.Minute}, now)
-		r.follow(result.Event{Result: &result.Result{}}, s)
-		r.send(result.Step{Wait: time.Hour}, now)
+		r.Send(result.Step{Wait: time.Second}, now)
+		r.Send(result.Step{Wait: time.Minute}, now)
+		r.Follow(result.Event{Result: &result.Result{}}, s)
+		r.Send(result.Step{Wait: time.Hour}, now)
 		if !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}

@@ -1,11 +1,11 @@
-package check
+package transport
 
 import (
 	"encoding/json"
 	"testing"
 )
 
-var teamLabelTransport = labeling{labels: map[string]string{"team": "net"}}
+var teamLabelTransport = Labeling{Labels: map[string]string{"team": "net"}}
 
 func TestRequiredLabelsAreAddedAndNothingElseChanges(t *testing.T) {
 	for sent, want := range map[string]string{

@@ -1,4 +1,5 @@
-package check
+// Package buildversion finds the version of this module.
+package buildversion
 
 import (
 	"runtime/debug"
@@ -18,9 +19,9 @@ const modulePath = "github.com/service-conformance/conformance"
 // archivedCommit is filled in by git archive (see .gitattributes) with the commit's hash, time and nearest release tag.
 const archivedCommit = "$Format:%H %ct %(describe:tags=true,match=v[0-9]*.[0-9]*.[0-9]*)$"
 
-// BuildVersion is the semantic version of this module, also when another module imports it: a release tag, or a Go pseudo-version that
+// String is the semantic version of this module, also when another module imports it: a release tag, or a Go pseudo-version that
 // names the commit. A build that cannot know its commit is identified by its requirement catalogue instead.
-func BuildVersion() string { return buildVersion() }
+func String() string { return buildVersion() }
 
 var buildVersion = sync.OnceValue(func() string {
 	info, _ := debug.ReadBuildInfo()

@@ -1,4 +1,4 @@
-package check
+package transport
 
 import (
 	"bufio"
@@ -15,20 +15,25 @@ import (
 	"sync/atomic"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-// otherWriters is a transport that lets a check act as if it were the only writer of its Services. It hides metadata that others add (see
-// foreignMetadata), preserves that metadata in updates, retries writes that conflict only with it, and waits for foreign finalizers.
-type otherWriters struct {
-	next http.RoundTripper
-	*foreignMetadata
+// OtherWriters is a transport that lets a check act as if it were the only writer of its Services. It hides metadata that others add (see
+// ForeignMetadata), preserves that metadata in updates, retries writes that conflict only with it, and waits for foreign finalizers.
+type OtherWriters struct {
+	Next http.RoundTripper
+	*ForeignMetadata
 }
 
-// servicePath matches the path of a Service list, a Service or its status. It captures the API root, and the Service's path below that root.
-var servicePath = regexp.MustCompile(`^(.*/api/v1)(?:/services|/namespaces/[^/]+/services|(/namespaces/[^/]+/services/[^/]+)(?:/status)?)$`)
+// ServicePath matches the path of a Service list, a Service or its status. It captures the API root, and the Service's path below that root.
+var ServicePath = regexp.MustCompile(`^(.*/api/v1)(?:/services|/namespaces/[^/]+/services|(/namespaces/[^/]+/services/[^/]+)(?:/status)?)$`)
 
 var resourceVersionPattern = regexp.MustCompile(`"resourceVersion": ?"([^"]+)"`)
 
@@ -42,13 +47,13 @@ const (
 	maxFinalizerDelay = time.Minute
 )
 
-func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
-	path := servicePath.FindStringSubmatch(request.URL.Path)
+func (w OtherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
+	path := ServicePath.FindStringSubmatch(request.URL.Path)
 	// Once another controller's finalizer has blocked a deletion, the cleanup must see the Services as they are, with nothing hidden.
-	if path == nil || w.stuckDeletionMessage.Load() != nil && request.Context().Value(cleaningUp{}) != nil {
-		return w.next.RoundTrip(request)
+	if path == nil || w.StuckDeletionMessage.Load() != nil && request.Context().Value(CleaningUp{}) != nil {
+		return w.Next.RoundTrip(request)
 	}
-	x := serviceExchange{otherWriters: w, request: request.Clone(request.Context()), apiRoot: path[1], serviceURLPath: path[2]}
+	x := serviceExchange{OtherWriters: w, request: request.Clone(request.Context()), apiRoot: path[1], serviceURLPath: path[2]}
 	if accept := request.Header.Get("Accept"); strings.Contains(accept, "protobuf") && strings.Contains(accept, runtime.ContentTypeJSON) {
 		x.request.Header.Set("Accept", runtime.ContentTypeJSON)
 	}
@@ -61,7 +66,7 @@ func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 		w.noteSentBody(body)
 	}
 	if query := request.URL.Query().Get("watch"); query == "true" || query == "1" {
-		response, err := w.next.RoundTrip(x.request)
+		response, err := w.Next.RoundTrip(x.request)
 		if err == nil && hasJSONBody(response) {
 			response.Body = &lineEditingReader{Closer: response.Body, lines: bufio.NewReader(response.Body), edit: w.hideInEvent}
 		}
@@ -94,7 +99,7 @@ func readAndClose(body io.ReadCloser) ([]byte, error) {
 
 // serviceExchange handles one Service request from a check, including the extra reads and retries that other writers make necessary.
 type serviceExchange struct {
-	otherWriters
+	OtherWriters
 	request                 *http.Request
 	apiRoot, serviceURLPath string
 }
@@ -105,7 +110,7 @@ func (x *serviceExchange) do(request *http.Request, body []byte) (*http.Response
 		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	}
-	response, err := x.next.RoundTrip(request)
+	response, err := x.Next.RoundTrip(request)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -129,7 +134,7 @@ func (x *serviceExchange) read(service string) (*serviceState, int) {
 func (x *serviceExchange) poll(bound time.Duration, done func() bool) bool {
 	ctx, cancel := context.WithTimeout(x.request.Context(), bound)
 	defer cancel()
-	pauses := wait.Backoff{Duration: pollInterval, Factor: 2, Steps: 5}
+	pauses := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Steps: 5}
 	return pauses.DelayFunc().Until(ctx, true, true, func(context.Context) (bool, error) { return done(), nil }) == nil
 }
 
@@ -158,7 +163,7 @@ func (x *serviceExchange) send(body []byte) (response *http.Response, text []byt
 		}
 		sent = again
 		if conflicts == maxConflictRetries {
-			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.describeOtherWriters())
+			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.DescribeOtherWriters())
 		}
 		x.retriedWriteCount.Add(1)
 	}
@@ -208,30 +213,30 @@ func keepForeignFinalizers(kind types.PatchType, body []byte, now *serviceState,
 	case len(others) == 0 || kind == types.ApplyPatchType: // server-side apply removes only the finalizers that its field manager owns
 		return body
 	case kind == types.StrategicMergePatchType: // this patch type merges the list, so name the finalizers to delete
-		return bytes.Replace(body, []byte(`"finalizers":null`), append([]byte(`"$deleteFromPrimitiveList/finalizers":`), mustJSON(append([]string{}, own...))...), 1)
+		return bytes.Replace(body, []byte(`"finalizers":null`), append([]byte(`"$deleteFromPrimitiveList/finalizers":`), MustJSON(append([]string{}, own...))...), 1)
 	case kind == types.JSONPatchType:
-		return bytes.Replace(body, []byte(`"remove","path":"/metadata/finalizers"`), append([]byte(`"add","path":"/metadata/finalizers","value":`), mustJSON(others)...), 1)
+		return bytes.Replace(body, []byte(`"remove","path":"/metadata/finalizers"`), append([]byte(`"add","path":"/metadata/finalizers","value":`), MustJSON(others)...), 1)
 	}
 	return editMember(body, "metadata", func(metadata []byte) []byte {
 		// Add a resourceVersion to a merge patch, because a controller may change the finalizers meanwhile. A PUT may omit the field on purpose.
 		if kind == types.MergePatchType && !resourceVersionPattern.Match(metadata) {
-			metadata = editMember(metadata, "resourceVersion", func([]byte) []byte { return mustJSON(now.version) })
+			metadata = editMember(metadata, "resourceVersion", func([]byte) []byte { return MustJSON(now.version) })
 		}
 		return editMember(metadata, "finalizers", func(list []byte) []byte {
 			var sent []string
 			_ = json.Unmarshal(list, &sent) // a missing list counts as empty
-			return mustJSON(append(sent, slices.DeleteFunc(others, func(name string) bool { return slices.Contains(sent, name) })...))
+			return MustJSON(append(sent, slices.DeleteFunc(others, func(name string) bool { return slices.Contains(sent, name) })...))
 		})
 	})
 }
 
-// cleaningUp is the context key that marks a check's cleanup, which waits only briefly for foreign finalizers. The run's final cleanup waits longer.
-type cleaningUp struct{}
+// CleaningUp is the context key that marks a check's cleanup, which waits only briefly for foreign finalizers. The run's final cleanup waits longer.
+type CleaningUp struct{}
 
 // awaitDeletion waits until other controllers have removed their finalizers and the Services are gone. It reports false on a timeout.
 func (x *serviceExchange) awaitDeletion(leaving []*serviceState) bool {
 	bound := maxFinalizerDelay
-	if x.request.Context().Value(cleaningUp{}) != nil {
+	if x.request.Context().Value(CleaningUp{}) != nil {
 		bound = maxReleaseDelay
 	}
 	for _, s := range leaving {
@@ -245,10 +250,26 @@ func (x *serviceExchange) awaitDeletion(leaving []*serviceState) bool {
 			now, code = x.read("/namespaces/" + s.Metadata.Namespace + "/services/" + s.Metadata.Name)
 			return code == http.StatusNotFound || now != nil && (now.Metadata.UID != s.Metadata.UID || !now.heldByForeignFinalizers)
 		}) {
-			x.stuckDeletionMessage.Store(new(fmt.Sprintf("the finalizers %v did not let Service %s go within %s", s.foreign.Finalizers, s.Metadata.Name, bound)))
+			x.StuckDeletionMessage.Store(new(fmt.Sprintf("the finalizers %v did not let Service %s go within %s", s.foreign.Finalizers, s.Metadata.Name, bound)))
 			return false
 		}
 		x.noteReleased(s)
 	}
 	return true
+}
+
+// quotaRejection returns an error if the response is a rejection by one of the cluster's existing ResourceQuotas. The rejection may be
+// temporary: a new quota has no status yet, and usage lags behind deletions. Only the message identifies such a 403, which lists no causes.
+func quotaRejection(response []byte) error {
+	var err apierrors.StatusError
+	_ = json.Unmarshal(response, &err.ErrStatus) // a body that is not a Status is not a rejection
+	forbiddenWith := func(text string) bool { return apierrors.IsForbidden(&err) && strings.Contains(err.Error(), text) }
+	switch {
+	case forbiddenWith("quota: " + testobjects.QuotaName + ","):
+	case forbiddenWith("exceeded quota: "):
+		return candidate.UnavailableHere("a larger ResourceQuota", "%v", &err)
+	case forbiddenWith("status unknown for quota: "), insist.QuotaConflict(&err):
+		return &err
+	}
+	return nil
 }

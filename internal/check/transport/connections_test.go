@@ -1,4 +1,4 @@
-package check
+package transport
 
 import (
 	"net/http"
@@ -21,7 +21,7 @@ func TestRequestsCarryTheTokenOfTheFile(t *testing.T) {
 	if err := os.WriteFile(file, []byte("of today"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	config, err := restConfig(candidate.Access{URL: server.URL, Token: "of yesterday", TokenFile: file})
+	config, err := RestConfig(candidate.Access{URL: server.URL, Token: "of yesterday", TokenFile: file})
 	if err != nil {
 		t.Fatal(err)
 	}

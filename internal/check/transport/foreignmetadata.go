@@ -1,4 +1,4 @@
-package check
+package transport
 
 import (
 	"bytes"
@@ -24,30 +24,30 @@ import (
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-// foreignMetadata tracks the labels, annotations and finalizers that other writers add to a check's Services, so that they can
+// ForeignMetadata tracks the labels, annotations and finalizers that other writers add to a check's Services, so that they can
 // be hidden from the check. A key is foreign if the check never sent it, and it either appeared after the Service was created
 // or is known to come from admission control. Changes to spec and status are never hidden.
-type foreignMetadata struct {
-	mu                 sync.Mutex
+type ForeignMetadata struct {
+	Mu                 sync.Mutex
 	sentBodies         [][]byte // the check's request bodies that contain labels, annotations or finalizers
 	ownsNamespace      func(namespace string) bool
 	foreignKeys        map[string]bool // the label keys, annotation keys and finalizers that other writers added
 	isAddedAfterCreate map[string]bool // for each new key, whether it first appeared after its Service was created
 	providerFinalizers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
-	healthCheckPorts   map[types.NamespacedName]healthCheckPortState
+	HealthCheckPorts   map[types.NamespacedName]healthCheckPortState
 	versions           map[types.UID][]seenVersion
 	releaseTimes       map[string]time.Time // when a delayed deletion released each address and node port
-	mayFill            bool                 // the check has exclusive use of the Service CIDR and node ports, and may exhaust them
+	MayFill            bool                 // the check has exclusive use of the Service CIDR and node ports, and may exhaust them
 
 	retriedWriteCount    atomic.Int64
-	annotationBytes      atomic.Int64 // the size of the foreign annotations on the last Service seen
-	stuckDeletionMessage atomic.Pointer[string]
+	AnnotationBytes      atomic.Int64 // the size of the foreign annotations on the last Service seen
+	StuckDeletionMessage atomic.Pointer[string]
 }
 
-func newForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace string) bool) *foreignMetadata {
-	f := &foreignMetadata{
+func NewForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace string) bool) *ForeignMetadata {
+	f := &ForeignMetadata{
 		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, isAddedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{testobjects.BalancerCleanup: true},
-		healthCheckPorts: map[types.NamespacedName]healthCheckPortState{}, versions: map[types.UID][]seenVersion{}, releaseTimes: map[string]time.Time{},
+		HealthCheckPorts: map[types.NamespacedName]healthCheckPortState{}, versions: map[types.UID][]seenVersion{}, releaseTimes: map[string]time.Time{},
 	}
 	if a != nil {
 		for _, key := range slices.Concat(a.Labels, a.Annotations, a.Finalizers) {
@@ -76,35 +76,35 @@ type serviceState struct {
 
 var mayContainMetadataPattern = regexp.MustCompile(`labels|annotations|finalizers|^k8s\x00`)
 
-func (f *foreignMetadata) noteSentBody(body []byte) {
+func (f *ForeignMetadata) noteSentBody(body []byte) {
 	if mayContainMetadataPattern.Match(body) {
-		f.mu.Lock()
-		defer f.mu.Unlock()
+		f.Mu.Lock()
+		defer f.Mu.Unlock()
 		f.sentBodies = append(f.sentBodies, bytes.ReplaceAll(body, []byte("~1"), []byte("/"))) // a JSON patch writes "/" in a key as "~1"
 	}
 }
 
-func (f *foreignMetadata) isKeySetByCheck(key string) bool {
+func (f *ForeignMetadata) isKeySetByCheck(key string) bool {
 	documented := []string{testobjects.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
-	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return containsWord(body, key) })
+	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return ContainsWord(body, key) })
 }
 
 // ownsFinalizer reports whether a check added the finalizer: either this suite defines the finalizer, or a check from another Go module has sent it.
-func (f *foreignMetadata) ownsFinalizer(name string) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (f *ForeignMetadata) ownsFinalizer(name string) bool {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	return testobjects.OwnFinalizer(name) || f.isKeySetByCheck(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
 }
 
-func (f *foreignMetadata) hasForeignKeys() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (f *ForeignMetadata) hasForeignKeys() bool {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	return len(f.foreignKeys) > 0
 }
 
-func (f *foreignMetadata) describeOtherWriters() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (f *ForeignMetadata) DescribeOtherWriters() string {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.isAddedAfterCreate)), func(key string) bool { return !f.isAddedAfterCreate[key] })
 	if len(added) == 0 {
 		return ""
@@ -113,7 +113,7 @@ func (f *foreignMetadata) describeOtherWriters() string {
 }
 
 // isForeign reports whether a key belongs to another writer. A key is classified once, when it is first seen.
-func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
+func (f *ForeignMetadata) isForeign(s *serviceState, key string) bool {
 	if f.isKeySetByCheck(key) {
 		return false
 	}
@@ -129,9 +129,9 @@ func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
 }
 
 // isForeignEntry reports whether an entry of managedFields owns a foreign key and no part of the spec.
-func (f *foreignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
+func (f *ForeignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
 	for key := range f.foreignKeys {
-		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isKeySetByCheck(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
+		if fields := MustJSON(entry.FieldsV1); ContainsWord(fields, key) && !f.isKeySetByCheck(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
 			return true
 		}
 	}
@@ -140,13 +140,13 @@ func (f *foreignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
 
 // splitForeignMetadata decodes a Service of the check and moves its foreign metadata aside. It returns nil for any other
 // object. The parameter stored is false if the Service is the result of a dry run.
-func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serviceState {
+func (f *ForeignMetadata) splitForeignMetadata(object []byte, stored bool) *serviceState {
 	var s serviceState
 	if json.Unmarshal(object, &s) != nil || s.Spec == nil || !f.ownsNamespace(s.Metadata.Namespace) {
 		return nil
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	m := &s.Metadata
 	isForeign := func(key string) bool { return f.isForeign(&s, key) }
 	var svcSpec corev1.ServiceSpec
@@ -164,9 +164,9 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 	})
 	s.version, s.foreign.Labels, s.foreign.Annotations = m.ResourceVersion, extractKeys(m.Labels, isForeign), extractKeys(m.Annotations, isForeign)
 	m.ManagedFields, s.foreign.ManagedFields = partition(m.ManagedFields, f.isForeignEntry)
-	f.annotationBytes.Store(0)
+	f.AnnotationBytes.Store(0)
 	for key, value := range s.foreign.Annotations {
-		f.annotationBytes.Add(int64(len(key) + len(value)))
+		f.AnnotationBytes.Add(int64(len(key) + len(value)))
 	}
 	s.heldByForeignFinalizers = m.DeletionTimestamp != nil && len(m.Finalizers) == 0 && len(s.foreign.Finalizers) > 0
 	if s.heldByForeignFinalizers {
@@ -182,7 +182,7 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 }
 
 // shownVersion returns the resourceVersion to show to the check: the previous one if only foreign metadata changed, and otherwise the real one.
-func (f *foreignMetadata) shownVersion(s *serviceState, stored bool) string {
+func (f *ForeignMetadata) shownVersion(s *serviceState, stored bool) string {
 	known := f.versions[s.Metadata.UID]
 	i, found := slices.BinarySearchFunc(known, s.version, func(v seenVersion, version string) int {
 		return cmp.Or(len(v.version)-len(version), strings.Compare(v.version, version))
@@ -192,7 +192,7 @@ func (f *foreignMetadata) shownVersion(s *serviceState, stored bool) string {
 	}
 	own := *s
 	own.Metadata.ResourceVersion, own.Metadata.ManagedFields = "", nil
-	v := seenVersion{s.version, s.version, sha256.Sum256(mustJSON(&own)), sha256.Sum256(mustJSON(&s.foreign))}
+	v := seenVersion{s.version, s.version, sha256.Sum256(MustJSON(&own)), sha256.Sum256(MustJSON(&s.foreign))}
 	if i > 0 && known[i-1].visibleDigest == v.visibleDigest && known[i-1].foreignDigest != v.foreignDigest {
 		v.shownVersion = known[i-1].shownVersion
 	}
@@ -202,7 +202,7 @@ func (f *foreignMetadata) shownVersion(s *serviceState, stored bool) string {
 	return v.shownVersion
 }
 
-func mustJSON(value any) []byte {
+func MustJSON(value any) []byte {
 	text, _ := json.Marshal(value) // the value was decoded from JSON, so it can be encoded
 	return text
 }
@@ -230,21 +230,21 @@ func (s *serviceState) hide(object []byte) []byte {
 	if s == nil || s.version == s.Metadata.ResourceVersion && len(s.foreign.Labels)+len(s.foreign.Annotations)+len(s.foreign.Finalizers) == 0 {
 		return object
 	}
-	return editMember(object, "metadata", func([]byte) []byte { return mustJSON(&s.Metadata) })
+	return editMember(object, "metadata", func([]byte) []byte { return MustJSON(&s.Metadata) })
 }
 
 // restoreForeignMetadata adds the hidden foreign metadata back to the JSON metadata of an update request.
 func (s *serviceState) restoreForeignMetadata(metadata []byte) []byte {
 	for name, entries := range map[string]map[string]string{"labels": s.foreign.Labels, "annotations": s.foreign.Annotations} {
 		for key, value := range entries {
-			metadata = editMember(metadata, name, func(m []byte) []byte { return editMember(m, key, func([]byte) []byte { return mustJSON(value) }) })
+			metadata = editMember(metadata, name, func(m []byte) []byte { return editMember(m, key, func([]byte) []byte { return MustJSON(value) }) })
 		}
 	}
 	appendTo := func(name string, entry any) {
 		metadata = editMember(metadata, name, func(list []byte) []byte {
 			var entries []json.RawMessage
 			_ = json.Unmarshal(list, &entries) // a missing list counts as empty
-			return mustJSON(append(entries, mustJSON(entry)))
+			return MustJSON(append(entries, MustJSON(entry)))
 		})
 	}
 	for _, entry := range s.foreign.ManagedFields {
@@ -256,7 +256,7 @@ func (s *serviceState) restoreForeignMetadata(metadata []byte) []byte {
 }
 
 // hideInResponse removes foreign metadata from a JSON Service or list. It also returns the Services whose finalizers are all foreign.
-func (f *foreignMetadata) hideInResponse(text []byte, stored bool) (hidden []byte, leaving []*serviceState) {
+func (f *ForeignMetadata) hideInResponse(text []byte, stored bool) (hidden []byte, leaving []*serviceState) {
 	edited := false
 	hide := func(object []byte) []byte {
 		s := f.splitForeignMetadata(object, stored)
@@ -278,10 +278,10 @@ func (f *foreignMetadata) hideInResponse(text []byte, stored bool) (hidden []byt
 	if !edited {
 		return text, nil
 	}
-	return editMember(text, "items", func([]byte) []byte { return mustJSON(list.Items) }), leaving
+	return editMember(text, "items", func([]byte) []byte { return MustJSON(list.Items) }), leaving
 }
 
-func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
+func (f *ForeignMetadata) hideInProtobuf(data []byte) []byte {
 	codec := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme())
 	decoded, _, _ := codec.Decode(data, nil, nil) // data that cannot be decoded is passed on unchanged, for the check to report
 	svc, ok := decoded.(*corev1.Service)
@@ -289,7 +289,7 @@ func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
 		return data
 	}
 	var edited bytes.Buffer
-	if s := f.splitForeignMetadata(mustJSON(svc), true); s != nil && f.hasForeignKeys() {
+	if s := f.splitForeignMetadata(MustJSON(svc), true); s != nil && f.hasForeignKeys() {
 		svc.ObjectMeta = s.Metadata
 		if codec.Encode(svc, &edited) == nil {
 			return edited.Bytes()
@@ -299,7 +299,7 @@ func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
 }
 
 // hideInEvent removes foreign metadata from a watch event. It returns nil for an event that only another writer caused.
-func (f *foreignMetadata) hideInEvent(line []byte) []byte {
+func (f *ForeignMetadata) hideInEvent(line []byte) []byte {
 	var event struct {
 		Type   string
 		Object json.RawMessage
@@ -329,21 +329,21 @@ func (s *serviceState) allocatedIPsAndPorts() []string {
 	return slices.DeleteFunc(all, func(value string) bool { return value == "0" || value == corev1.ClusterIPNone })
 }
 
-func (f *foreignMetadata) noteReleased(s *serviceState) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (f *ForeignMetadata) noteReleased(s *serviceState) {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	for _, value := range s.allocatedIPsAndPorts() {
 		f.releaseTimes[value] = time.Now()
 	}
 }
 
 // isReleasePending reports whether a rejection may be due to an address or port of a Service that was just deleted. kube-apiserver releases these only
-// after the Service is gone, in the request that removes the last finalizer. "Range is full" counts only if the check may exhaust the range (mayFill).
-func (f *foreignMetadata) isReleasePending(request, rejection []byte) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// after the Service is gone, in the request that removes the last finalizer. "Range is full" counts only if the check may exhaust the range (MayFill).
+func (f *ForeignMetadata) isReleasePending(request, rejection []byte) bool {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	maps.DeleteFunc(f.releaseTimes, func(_ string, at time.Time) bool { return time.Since(at) > maxReleaseDelay })
-	full, taken := f.mayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
+	full, taken := f.MayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
 	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
 	for value, at := range f.releaseTimes {
 		// A "range is full" error is retried for a shorter time: a check that fills a range has the server to itself, so releases are quick.
@@ -352,4 +352,47 @@ func (f *foreignMetadata) isReleasePending(request, rejection []byte) bool {
 		}
 	}
 	return false
+}
+
+// healthCheckPortState records the last healthCheckNodePort of a Service, and whether an update has ever removed that port from the Service.
+type healthCheckPortState struct {
+	Port        int32
+	PortRemoved bool
+}
+
+// noteHealthCheckPort tracks the health check node port of a stored Service. The caller holds f.mu.
+func (f *ForeignMetadata) noteHealthCheckPort(m *metav1.ObjectMeta, s *corev1.ServiceSpec) {
+	name := types.NamespacedName{Namespace: m.Namespace, Name: m.Name}
+	if l, known := f.HealthCheckPorts[name]; known || s.HealthCheckNodePort != 0 {
+		f.HealthCheckPorts[name] = healthCheckPortState{cmp.Or(s.HealthCheckNodePort, l.Port), l.PortRemoved || s.HealthCheckNodePort == 0}
+	}
+}
+
+func ContainsWord(text []byte, word string) bool {
+	for rest := text; ; {
+		i := bytes.Index(rest, []byte(word))
+		if i < 0 {
+			return false
+		}
+		before, after := i == 0 || !isLetter(rest[i-1]), i+len(word) == len(rest) || !isLetter(rest[i+len(word)])
+		if before && after {
+			return true
+		}
+		rest = rest[i+len(word):]
+	}
+}
+
+func isLetter(b byte) bool { return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' }
+
+// RemovedHealthCheckPorts returns the last health check node port of each Service in the namespace from which an update has removed it.
+func (f *ForeignMetadata) RemovedHealthCheckPorts(namespace string) map[string]int32 {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	ports := map[string]int32{}
+	for name, state := range f.HealthCheckPorts {
+		if name.Namespace == namespace && state.PortRemoved {
+			ports[name.Name] = state.Port
+		}
+	}
+	return ports
 }

@@ -1,4 +1,6 @@
-package check
+// Package transport is the HTTP client stack between a check and the API server. It shares connections, retries reads, labels new
+// objects, and hides what other controllers write to a Service.
+package transport
 
 import (
 	"crypto/tls"
@@ -20,8 +22,8 @@ var transports sync.Map
 // connectionsPerServer is how many idle connections are kept per server. It is the most requests that a check has in flight.
 const connectionsPerServer = 64
 
-// restConfig returns the client configuration for a control plane. For a server given by URL, all checks share one transport, to reuse its connections.
-func restConfig(a candidate.Access) (*rest.Config, error) {
+// RestConfig returns the client configuration for a control plane. For a server given by URL, all checks share one transport, to reuse its connections.
+func RestConfig(a candidate.Access) (*rest.Config, error) {
 	if a.Kubeconfig != "" {
 		config, _, err := kubeconfig.Source{Files: a.Kubeconfig, Context: a.Context}.Load()
 		return config, err
@@ -52,8 +54,8 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 	return config, nil
 }
 
-// disconnect closes the idle connections to a control plane that is restarted or shut down.
-func disconnect(a candidate.Access) {
+// Disconnect closes the idle connections to a control plane that is restarted or shut down.
+func Disconnect(a candidate.Access) {
 	if t, ok := transports.LoadAndDelete(a.URL); ok {
 		t.(*http.Transport).CloseIdleConnections()
 	}

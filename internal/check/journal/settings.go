@@ -1,4 +1,4 @@
-package check
+package journal
 
 import (
 	"encoding/json"
@@ -7,48 +7,35 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-
-	"github.com/service-conformance/conformance/internal/result"
 )
-
-// noteFailureSettings adds the Service settings that the check used to each failure, so that failures with different causes can be told apart.
-func (r *running) noteFailureSettings(failures []result.Outcome) {
-	if r.cp == nil {
-		return
-	}
-	settings, many := r.cp.journal.usedSettings()
-	for i := range failures {
-		failures[i].Settings, failures[i].Varies = settings, many || r.declared.Traffic || r.cp.drew.Load()
-	}
-}
 
 // maxIndividualCreates is the number of creates above which an allocation check is assumed to take a random sample, whose values vary between runs.
 const maxIndividualCreates = 8
 
-// usedSettings returns the non-default settings that the check has used in Services and EndpointSlices. The result many is true if the check
+// UsedSettings returns the non-default settings that the check has used in Services and EndpointSlices. The result many is true if the check
 // sent concurrent requests, or created a sample of Services with dynamic addresses.
-func (j *journal) usedSettings() (settings []string, many bool) {
+func (j *Journal) UsedSettings(allocation bool) (settings []string, many bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	found, created := map[string]bool{}, 0
 	for _, e := range j.entries {
 		many = many || e.concurrent
-		if !e.writes() || !strings.Contains(e.target, "/services") && !strings.Contains(e.target, "/endpointslices") {
+		if !e.writes() || !strings.Contains(e.Target, "/services") && !strings.Contains(e.Target, "/endpointslices") {
 			continue
 		}
-		if e.method == http.MethodPost && e.code == http.StatusCreated {
+		if e.Method == http.MethodPost && e.Code == http.StatusCreated {
 			created++
 		}
-		e.decode()
+		e.Decode()
 		var body any
-		if json.Unmarshal(e.body, &body) == nil {
+		if json.Unmarshal(e.Body, &body) == nil {
 			collectSettings("", body, found)
 		}
 	}
 	if found["type=LoadBalancer"] { // a LoadBalancer Service has node ports too
 		found["type=NodePort"] = true
 	}
-	return slices.Sorted(maps.Keys(found)), many || created > maxIndividualCreates && current.declared.Suite == "allocation"
+	return slices.Sorted(maps.Keys(found)), many || created > maxIndividualCreates && allocation
 }
 
 // settingDefaults maps the API fields that select a behavior to their defaults. For a field mapped to "", only its presence is recorded.

@@ -1,4 +1,4 @@
-package check
+package transport
 
 import (
 	"context"
@@ -25,7 +25,7 @@ func TestReadsAreSentAgain(t *testing.T) {
 			{http.MethodDelete, "/api/v1/services", 1, http.StatusGatewayTimeout, 1},
 		} {
 			sent := 0
-			server := reads{statusCodeTransport(func(string) int {
+			server := Reads{statusCodes(func() int {
 				sent++
 				if sent <= c.refusals {
 					return http.StatusGatewayTimeout
@@ -52,11 +52,17 @@ func TestReadsThatAreBrokenOffAreSentAgain(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := (reads{server}).RoundTrip(q); server.requestCount != sent || (err == nil) != (sent == 2) {
+			if _, err := (Reads{server}).RoundTrip(q); server.requestCount != sent || (err == nil) != (sent == 2) {
 				t.Errorf("%v: sent %d times, want %d; %v", broken, server.requestCount, sent, err)
 			}
 		}
 	})
+}
+
+type statusCodes func() int
+
+func (next statusCodes) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: next(), Body: http.NoBody}, nil
 }
 
 type failOnceTransport struct {
@@ -79,7 +85,7 @@ func TestReadsEndWithTheirContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := (reads{statusCodeTransport(func(string) int { return http.StatusServiceUnavailable })}).RoundTrip(q); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := (Reads{statusCodes(func() int { return http.StatusServiceUnavailable })}).RoundTrip(q); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package check
+package transport
 
 import (
 	"bytes"
@@ -31,7 +31,7 @@ func TestOnlyForeignMetadataIsHidden(t *testing.T) {
 		"a change of spec beside the metadata": {metadata: otherWriterMetadataJSON, spec: `"type":"NodePort"`},
 		"the finalizer of load balancers":      {metadata: `,"finalizers":["` + testobjects.BalancerCleanup + `"]`},
 	} {
-		f := newForeignMetadata(&candidate.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", testobjects.BalancerCleanup}}, ownsEveryNamespace)
+		f := NewForeignMetadata(&candidate.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", testobjects.BalancerCleanup}}, ownsEveryNamespace)
 		f.noteSentBody([]byte(c.sent))
 		first, _ := f.hideInResponse(storedServiceJSON("9", "", ""), true)
 		next := storedServiceJSON("10", c.metadata, c.spec)
@@ -45,7 +45,7 @@ func TestOnlyForeignMetadataIsHidden(t *testing.T) {
 func ownsEveryNamespace(string) bool { return true }
 
 func TestALabelThatTheServerMakesUpStaysVisible(t *testing.T) {
-	f := newForeignMetadata(nil, ownsEveryNamespace)
+	f := NewForeignMetadata(nil, ownsEveryNamespace)
 	for _, version := range []string{"1", "2"} {
 		if shown, _ := f.hideInResponse(storedServiceJSON(version, `,"labels":{"alien":"1"}`, ""), true); !bytes.Contains(shown, []byte("alien")) {
 			t.Errorf("the check sees %s", shown)
@@ -58,7 +58,7 @@ func FuzzForeignMetadata(f *testing.F) {
 	f.Add([]byte(`{"items":[null,{}]}`))
 	f.Fuzz(func(t *testing.T, response []byte) {
 		defer otherWriterActive.Store(false)
-		if hidden, _ := newForeignMetadata(nil, ownsEveryNamespace).hideInResponse(response, true); json.Valid(hidden) != json.Valid(response) {
+		if hidden, _ := NewForeignMetadata(nil, ownsEveryNamespace).hideInResponse(response, true); json.Valid(hidden) != json.Valid(response) {
 			t.Errorf("%q became %q", response, hidden)
 		}
 	})
@@ -66,8 +66,8 @@ func FuzzForeignMetadata(f *testing.F) {
 
 func TestADelayedReleaseExplainsAFullRangeOnlyInACheckThatFillsIt(t *testing.T) {
 	for _, mayFill := range []bool{false, true} {
-		f := newForeignMetadata(nil, ownsEveryNamespace)
-		f.mayFill, f.releaseTimes["10.96.1.1"] = mayFill, time.Now().Add(time.Hour) // a future time, so that the release counts as recent however slow the test is
+		f := NewForeignMetadata(nil, ownsEveryNamespace)
+		f.MayFill, f.releaseTimes["10.96.1.1"] = mayFill, time.Now().Add(time.Hour) // a future time, so that the release counts as recent however slow the test is
 		if retried := f.isReleasePending([]byte(`{}`), []byte("failed to allocate a serviceIP: range is full")); retried != mayFill {
 			t.Errorf("may fill the range: %t, retried: %t", mayFill, retried)
 		}

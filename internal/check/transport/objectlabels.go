@@ -1,4 +1,4 @@
-package check
+package transport
 
 import (
 	"bufio"
@@ -21,18 +21,18 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// labeling is a transport that adds the labels that a cluster requires (candidate.Metadata) to the objects that checks write, and
+// Labeling is a transport that adds the labels that a cluster requires (candidate.Metadata) to the objects that checks write, and
 // removes them from the objects that checks read. Checks therefore need not know about these labels.
-type labeling struct {
-	next   http.RoundTripper
-	labels map[string]string
+type Labeling struct {
+	Next   http.RoundTripper
+	Labels map[string]string
 }
 
 var namespacedPathPattern = regexp.MustCompile(`/namespaces/[^/]+/[^/]`)
 
-func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
-	if answersOfBackend(request.URL.Path) {
-		return l.next.RoundTrip(request)
+func (l Labeling) RoundTrip(request *http.Request) (*http.Response, error) {
+	if AnswersOfBackend(request.URL.Path) {
+		return l.Next.RoundTrip(request)
 	}
 	contentType := request.Header.Get("Content-Type")
 	wholeObject := request.Method == http.MethodPost || request.Method == http.MethodPut || contentType == string(types.ApplyPatchType)
@@ -44,7 +44,7 @@ func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 		switch {
 		case contentType == runtime.ContentTypeProtobuf:
 			body = editProtobufLabels(body, func(labels map[string]string) {
-				for key, value := range l.labels {
+				for key, value := range l.Labels {
 					if _, own := labels[key]; !own {
 						labels[key] = value
 					}
@@ -59,7 +59,7 @@ func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	}
-	response, err := l.next.RoundTrip(request)
+	response, err := l.Next.RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +78,8 @@ func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 }
 
 // isAddedLabel reports whether the transport adds this key and value. If the key has another value, the check set the label itself.
-func (l labeling) isAddedLabel(key, value string) bool {
-	required, ok := l.labels[key]
+func (l Labeling) isAddedLabel(key, value string) bool {
+	required, ok := l.Labels[key]
 	return ok && required == value
 }
 
@@ -113,13 +113,13 @@ func editProtobufLabels(data []byte, edit func(labels map[string]string)) []byte
 }
 
 // addToJSON adds the labels to a JSON object and leaves all other bytes alone, because checks send duplicate and unknown fields on purpose.
-func (l labeling) addToJSON(object []byte) []byte {
+func (l Labeling) addToJSON(object []byte) []byte {
 	return editMember(object, "metadata", func(metadata []byte) []byte {
 		return editMember(metadata, "labels", func(labels []byte) []byte {
-			for _, key := range slices.Sorted(maps.Keys(l.labels)) {
+			for _, key := range slices.Sorted(maps.Keys(l.Labels)) {
 				labels = editMember(labels, key, func(value []byte) []byte {
 					if value == nil {
-						value, _ = json.Marshal(l.labels[key]) // a string always has an encoding
+						value, _ = json.Marshal(l.Labels[key]) // a string always has an encoding
 					}
 					return value
 				})
@@ -155,7 +155,7 @@ func editMember(object []byte, name string, edit func(value []byte) []byte) []by
 	return slices.Concat(object[:end], []byte(separator+`"`+name+`":`), edit(nil), object[end:])
 }
 
-func (l labeling) addToYAML(object []byte) []byte {
+func (l Labeling) addToYAML(object []byte) []byte {
 	var document yaml.Node
 	if yaml.Unmarshal(object, &document) != nil || len(document.Content) == 0 {
 		return object
@@ -173,8 +173,8 @@ func (l labeling) addToYAML(object []byte) []byte {
 		return missing
 	}
 	labels := member(member(document.Content[0], "metadata", &yaml.Node{Kind: yaml.MappingNode}), "labels", &yaml.Node{Kind: yaml.MappingNode})
-	for _, key := range slices.Sorted(maps.Keys(l.labels)) {
-		member(labels, key, &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: l.labels[key]})
+	for _, key := range slices.Sorted(maps.Keys(l.Labels)) {
+		member(labels, key, &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: l.Labels[key]})
 	}
 	if labeled, err := yaml.Marshal(&document); err == nil {
 		return labeled
@@ -186,7 +186,7 @@ func (l labeling) addToYAML(object []byte) []byte {
 var labelsMemberPattern = regexp.MustCompile(`(,?)"labels":(\{[^{}]*\})(,?)`)
 
 // removeLabels removes the labels that the transport added from the JSON of an object, a list or a watch event.
-func (l labeling) removeLabels(text []byte) []byte {
+func (l Labeling) removeLabels(text []byte) []byte {
 	return labelsMemberPattern.ReplaceAllFunc(text, func(match []byte) []byte {
 		parts := labelsMemberPattern.FindSubmatch(match)
 		before, after := parts[1], parts[3]

@@ -1,0 +1,27 @@
+package transport
+
+import (
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/internal/util/testobjects"
+)
+
+func TestWritesKeepTheFinalizersOfOthers(t *testing.T) {
+	now := &serviceState{version: "7", Metadata: metav1.ObjectMeta{Finalizers: []string{testobjects.HoldFinalizer, "service.k8s.aws/resources"}}}
+	for _, c := range []struct {
+		kind       types.PatchType
+		body, want string
+	}{
+		{"application/json", `{"metadata":{}}`, `{"metadata":{"finalizers":["service.k8s.aws/resources"]}}`},
+		{types.MergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"finalizers":["service.k8s.aws/resources"],"resourceVersion":"7"}}`},
+		{types.StrategicMergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"$deleteFromPrimitiveList/finalizers":["service-conformance/hold"]}}`},
+		{types.JSONPatchType, `[{"op":"remove","path":"/metadata/finalizers"}]`, `[{"op":"add","path":"/metadata/finalizers","value":["service.k8s.aws/resources"]}]`},
+	} {
+		if got := keepForeignFinalizers(c.kind, []byte(c.body), now, testobjects.OwnFinalizer); string(got) != c.want {
+			t.Errorf("%s: got %s, want %s", c.kind, got, c.want)
+		}
+	}
+}
