@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // Candidate is an implementation of Services under test. All methods are safe for concurrent use.
@@ -73,27 +74,27 @@ type Description struct {
 	// ProxyMode is the mode of kube-proxy on the shared nodes (ProxyModes), where it is kube-proxy and can be seen.
 	ProxyMode string `json:"proxyMode,omitempty"`
 	// Misconfigurations are settings of kube-proxy that are known to break a requirement.
-	Misconfigurations []Misconfiguration `json:"misconfigurations,omitempty"`
+	Misconfigurations []environment.Misconfiguration `json:"misconfigurations,omitempty"`
 	// BlockedProtocols are those that the network dropped on some path between nodes before the run, without any Service.
 	BlockedProtocols []string `json:"blockedProtocols,omitempty"`
 	// FurtherServiceCIDRs are ranges that addresses come from as well, beside those of the control planes: somebody has extended the cluster by ServiceCIDR objects.
 	FurtherServiceCIDRs []string `json:"furtherServiceCIDRs,omitempty"`
 	// ServiceCIDRPool limits the ServiceCIDRs that checks add to the Shared control plane.
-	ServiceCIDRPool ServiceCIDRPool `json:"serviceCIDRPool,omitzero"`
+	ServiceCIDRPool environment.ServiceCIDRPool `json:"serviceCIDRPool,omitzero"`
 	// Admission is set where the operators may have configured what the API server admits. A run asks it before it
 	// begins (check.FindAdmission), and puts here what it found. nil means that Services are stored as they are sent.
-	Admission *Admission `json:"admission,omitempty"`
+	Admission *environment.Admission `json:"admission,omitempty"`
 	// Unserved are optional features that the claim only implies, and that the proxy ignores (check.FindUnserved). Their traffic is not tested.
 	Unserved []string `json:"unserved,omitempty"`
 	// Shared is what all checks share that ask for no range of their own, and that one of them may have for itself while no other check runs: the ranges of a cluster.
-	Shared *SharedRanges `json:"shared,omitempty"`
+	Shared *environment.SharedRanges `json:"shared,omitempty"`
 	// Nobody are addresses of the candidate's own networks that nobody has, at most one of each family, for what is to stay with the candidate. Without one, checks take
 	// addresses for documentation.
 	Nobody []netip.Addr `json:"nobody,omitempty"`
 	// Witnesses says that every node has the addresses Witness itself, and refuses connections to them.
 	Witnesses bool `json:"witnesses,omitempty"`
 	// Surroundings are what the network around the nodes does with addresses that nobody has, where a run has asked it (check.FindSurroundings).
-	Surroundings []Surrounding `json:"surroundings,omitempty"`
+	Surroundings []environment.Surrounding `json:"surroundings,omitempty"`
 	// Components are further versions worth recording ("etcd": "3.6.5", "go": "1.26.8").
 	Components map[string]string `json:"components,omitempty"`
 	// Faults are the deliberate bugs that are switched on.
@@ -108,19 +109,6 @@ func (d *Description) SplitHostPorts() (control, backends spec.PortRange) {
 	all := cmp.Or(d.HostPorts, DefaultHostPorts)
 	boundary := all.Last - min(1000, all.Size()/2)
 	return spec.PortRange{First: all.First, Last: boundary}, spec.PortRange{First: boundary + 1, Last: all.Last}
-}
-
-// SharedRanges are the ranges of a cluster whose API server is the only one.
-type SharedRanges struct {
-	// ServiceCIDRs is its Service range, or two joined by a comma.
-	ServiceCIDRs string `json:"serviceCIDRs"`
-	// NodePorts is its node-port range ("first-last").
-	NodePorts string `json:"nodePorts"`
-}
-
-// Meant reports whether a check that has these ranges for itself has those that are shared; empty ranges are any.
-func (s *SharedRanges) Meant(serviceCIDRs, nodePorts string) bool {
-	return s != nil && (serviceCIDRs == "" || serviceCIDRs == s.ServiceCIDRs) && (nodePorts == "" || nodePorts == s.NodePorts)
 }
 
 // Implementation is a part of a candidate that somebody publishes by itself.
@@ -219,7 +207,7 @@ type UnavailableError struct {
 	// JudgedBy is what would decide the check, such as "--tier lab"; empty where nothing is known that would.
 	JudgedBy string `json:"judgedBy,omitempty"`
 	// Restriction is set if one is the reason.
-	Restriction Restriction `json:"restriction,omitempty"`
+	Restriction environment.Restriction `json:"restriction,omitempty"`
 	// NotBound says that the implementation is not bound to offer it, so that the check does not apply.
 	NotBound bool `json:"notBound,omitempty"`
 }
@@ -262,11 +250,7 @@ func (d *Description) LimitNodes(n int) {
 	}
 }
 
-// Misconfiguration is a service proxy setting that violates a requirement. It explains why a check fails; the check still counts as failed.
-type Misconfiguration struct {
-	Requirement spec.ID `json:"requirement"`
-	// From is the kind of client that is affected, such as "pod", spelled as in a known-deviations file. Empty means all clients.
-	From string `json:"from,omitempty"`
-	// Explanation names the setting, its effect and the fix.
-	Explanation string `json:"explanation"`
+// Restricted returns the *UnavailableError for a request that the restriction rules out.
+func Restricted(r environment.Restriction) error {
+	return &UnavailableError{Reason: r.Cause(), Restriction: r}
 }

@@ -3,7 +3,7 @@ package candidate
 import (
 	"fmt"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // binaryVersionKey is the key in Description.Components for the real version of an API server that emulates an older version.
@@ -12,8 +12,8 @@ const binaryVersionKey = "emulated by"
 // Emulate records the minor version that the API server emulates (--emulated-version). If that is older than
 // d.Version, it replaces d.Version, because the emulated version determines the feature gates and the served APIs.
 func (d *Description) Emulate(minor int) {
-	newer, err := spec.ParseVersions(fmt.Sprintf(">=1.%d", minor+1))
-	if err != nil || minor <= 0 || d.Version == "" || spec.UnreadableVersion(d.Version) || !newer(d.Version) {
+	newer, err := kubeversion.ParseConstraint(fmt.Sprintf(">=1.%d", minor+1))
+	if err != nil || minor <= 0 || d.Version == "" || kubeversion.Unreadable(d.Version) || !newer(d.Version) {
 		return
 	}
 	if d.Components == nil {

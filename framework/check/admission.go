@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
@@ -43,7 +44,7 @@ type serviceWithFeature struct {
 // server that wrongly adds metadata looks the same as admission control, so the run prints what was found.
 //
 // The result accepted lists the optional features that were tried and that the API server accepts.
-func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (found *candidate.Admission, accepted []string, err error) {
+func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (found *environment.Admission, accepted []string, err error) {
 	what := c.Describe()
 	var lease candidate.ControlPlane
 	if traffic { // reuse the environment that the run needs anyway
@@ -85,8 +86,8 @@ func inTemporaryNamespace(ctx context.Context, lease candidate.ControlPlane, wha
 	return probe(cp, name)
 }
 
-func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, what *candidate.Description) (found *candidate.Admission, accepted []string, _ error) {
-	found = &candidate.Admission{}
+func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, what *candidate.Description) (found *environment.Admission, accepted []string, _ error) {
+	found = &environment.Admission{}
 	if what.Admission != nil { // keep the restrictions that are already known
 		found.Restrictions = maps.Clone(what.Admission.Restrictions)
 	}
@@ -105,7 +106,7 @@ func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, wha
 			// that is not listed there was added by admission control, not by the API server under test.
 			owns := func(field string) bool { return bytes.Contains(a.Body, []byte("f:"+field)) }
 			if class := a.Service.Spec.LoadBalancerClass; class != nil && owns("sessionAffinity") && !owns("loadBalancerClass") {
-				found.Restrict(candidate.DefaultClass, *class)
+				found.Restrict(environment.DefaultClass, *class)
 			}
 			found.Labels = withAddedKeys(found.Labels, a.Service.Labels, t.service.Labels)
 			found.Annotations = withAddedKeys(found.Annotations, a.Service.Annotations, t.service.Annotations)

@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // admissionStub is a candidate whose API server passes each Service to the admit callback, which may modify or reject it.
@@ -48,7 +49,7 @@ func (a *admissionStub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *admissionStub) Describe() candidate.Description {
-	return candidate.Description{Implementation: "stub", Admission: &candidate.Admission{}}
+	return candidate.Description{Implementation: "stub", Admission: &environment.Admission{}}
 }
 func (a *admissionStub) ControlPlane(context.Context, candidate.Request) (candidate.ControlPlane, error) {
 	return a, nil
@@ -66,7 +67,7 @@ func (a *admissionStub) AnotherServer(context.Context, map[string]bool) (candida
 }
 func (a *admissionStub) Release() { a.released = true }
 
-func findAdmissionWith(t *testing.T, admit func(*corev1.Service) (int, string)) (*candidate.Admission, *admissionStub, error) {
+func findAdmissionWith(t *testing.T, admit func(*corev1.Service) (int, string)) (*environment.Admission, *admissionStub, error) {
 	t.Helper()
 	a := &admissionStub{admit: admit}
 	a.server = httptest.NewServer(a)
@@ -133,7 +134,7 @@ func TestWhatAdmissionRefusesIsFoundAndRightsThatAreMissingAreNot(t *testing.T) 
 }
 
 func TestARefusedFeatureIsNotClaimed(t *testing.T) {
-	harness.Active.Admission = &candidate.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
+	harness.Active.Admission = &environment.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
 	defer func() { harness.Active.Admission = nil }()
 	if isClaimed(spec.FeatureExternalIPs) || !isClaimed(spec.FeatureNodePort) {
 		t.Error("what is refused counts as claimed, or what is not does not")
@@ -160,22 +161,8 @@ func TestOnlyAClassFromAdmissionIsARestriction(t *testing.T) {
 			_ = json.Unmarshal([]byte(`[{"fieldsV1":{"f:spec":{`+owned+`}}}]`), &s.ManagedFields)
 			return 0, ""
 		})
-		if err != nil || found.Restricts(candidate.DefaultClass) == byServer {
+		if err != nil || found.Restricts(environment.DefaultClass) == byServer {
 			t.Errorf("a default of the server itself: %t; found %+v, error %v", byServer, found, err)
-		}
-	}
-}
-
-func TestOnlyTheClustersQuotaIsRetried(t *testing.T) {
-	for response, want := range map[string]bool{
-		`{"code":409,"reason":"Conflict","details":{"kind":"resourcequotas"}}`:                             true,
-		`{"code":409,"reason":"Conflict","details":{"kind":"services"}}`:                                   false,
-		`{"code":403,"reason":"Forbidden","message":"exceeded quota: team, requested: services=1"}`:        true,
-		`{"code":403,"reason":"Forbidden","message":"exceeded quota: conformance, requested: services=1"}`: false,
-		`{"code":403,"reason":"Forbidden","message":"status unknown for quota: team, resources: pods"}`:    true,
-	} {
-		if err := transport.quotaRejection([]byte(response)); (err != nil) != want {
-			t.Errorf("%s: %v", response, err)
 		}
 	}
 }

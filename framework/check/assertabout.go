@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// AssertAbout passes requirement id if failure is "", and otherwise fails id with that message. The check continues. An id that cannot be tested is ignored.
-func AssertAbout(id spec.ID, failure string) {
+// assertAbout passes requirement id if failure is "", and otherwise fails id with that message. The check continues. An id that cannot be tested is ignored.
+func assertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	As("").AssertAbout(id, failure)
 }

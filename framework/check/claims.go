@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/transport"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -291,7 +292,7 @@ func (n *Network) declaresHairpinFor(a netip.Addr) bool {
 // does not serve such clients or the cluster forbids them. The result is then a client pod on the same node, which the check may already be using.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
-	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !harness.Admission().Restricts(candidate.NoHostNetwork) && !hostAccessIsMissing() {
+	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !harness.Admission().Restricts(environment.NoHostNetwork) && !hostAccessIsMissing() {
 		return client
 	}
 	n.mu.Lock()

@@ -33,6 +33,7 @@ import (
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -176,10 +177,10 @@ func (cp *ControlPlane) KnownVersion(constraint string) bool {
 // If the version cannot be read, the rest of the check is not tested.
 func (cp *ControlPlane) OfVersion(constraint string) bool {
 	what := harness.Active.Candidate.Describe()
-	if spec.UnreadableVersion(what.Version) {
+	if kubeversion.Unreadable(what.Version) {
 		LeaveUnjudged(harness.ByKnownVersion, harness.VersionUnknown)
 	}
-	admits, err := spec.ParseVersions(constraint)
+	admits, err := kubeversion.ParseConstraint(constraint)
 	return err == nil && admits(what.Version)
 }
 

@@ -20,11 +20,11 @@ import (
 	"github.com/service-conformance/conformance/internal/check/harness"
 )
 
-// DefaultTimeout bounds a check that does not set its own. A check that runs into it is unknown.
-const DefaultTimeout = 60 * time.Second
+// defaultTimeout bounds a check that does not set its own. A check that runs into it is unknown.
+const defaultTimeout = 60 * time.Second
 
-// DefaultTrafficTimeout is DefaultTimeout for checks that send traffic: more than what the convergence of several changes may take.
-const DefaultTrafficTimeout = 3 * time.Minute
+// defaultTrafficTimeout is defaultTimeout for checks that send traffic: more than what the convergence of several changes may take.
+const defaultTrafficTimeout = 3 * time.Minute
 
 // Option refines a declaration.
 type Option func(*Declaration)
@@ -127,10 +127,10 @@ func AloneUnless(c spec.Capability) Option { return func(d *Declaration) { d.Alo
 func OwnNodes(n int) Option { return func(d *Declaration) { d.DeclaredNodes = n } }
 
 // Long lets the check begin before others, with those that stand in the same container. It waits for seconds that
-// others can use, and would delay the end of the run. It doubles DefaultTrafficTimeout.
+// others can use, and would delay the end of the run. It doubles defaultTrafficTimeout.
 func Long() Option { return func(d *Declaration) { d.Long = true } }
 
-// Timeout replaces DefaultTimeout.
+// Timeout replaces defaultTimeout.
 func Timeout(t time.Duration) Option { return func(d *Declaration) { d.Timeout = t } }
 
 // It declares a check of a requirement. text is its title, a complete statement that is unique for the requirement. args are
@@ -138,7 +138,7 @@ func Timeout(t time.Duration) Option { return func(d *Declaration) { d.Timeout =
 // another package. The directory of that package is then the name of the suite.
 func It(id spec.ID, text string, args ...any) {
 	ginkgo.GinkgoHelper()
-	d := Declaration{Requirements: []spec.ID{id}, Timeout: DefaultTimeout}
+	d := Declaration{Requirements: []spec.ID{id}, Timeout: defaultTimeout}
 	var body any
 	for _, a := range args {
 		switch a := a.(type) {
@@ -149,15 +149,15 @@ func It(id spec.ID, text string, args ...any) {
 		case TrafficBody:
 			body, d.Traffic = a, true
 			d.Needs = append(d.Needs, spec.DataPlane)
-			if d.Timeout == DefaultTimeout {
-				d.Timeout = DefaultTrafficTimeout
+			if d.Timeout == defaultTimeout {
+				d.Timeout = defaultTrafficTimeout
 			}
 		default:
 			panic(fmt.Sprintf("check %q: argument of type %T is neither an option nor a body", text, a))
 		}
 	}
 	// Long checks start together. A pod that one of them starts later queues behind the first pods of all the others.
-	if d.Long && d.Traffic && d.Timeout == DefaultTrafficTimeout {
+	if d.Long && d.Traffic && d.Timeout == defaultTrafficTimeout {
 		d.Timeout *= 2
 	}
 	if body == nil {

@@ -30,9 +30,9 @@ type Case struct {
 	SourcePort int
 	Connection string
 	Path       string
-	Interval   time.Duration
+	interval   time.Duration
 	Payload    int
-	Reversed   bool
+	reversed   bool
 	Rate       int
 	Wire       candidate.Wire
 	// Aside marks a helper case that tests no requirement, such as one that waits for the nodes to catch up. The report's traffic timeline omits it.
@@ -51,7 +51,7 @@ type Case struct {
 
 func (c *Case) probe() candidate.Probe {
 	p := candidate.Probe{
-		From: c.From, To: c.To, Protocol: c.Protocol, Count: c.Shots, SourcePort: c.SourcePort, Connection: c.Connection, Path: c.Path, Interval: c.Interval, Payload: c.Payload, Reversed: c.Reversed, Rate: c.Rate,
+		From: c.From, To: c.To, Protocol: c.Protocol, Count: c.Shots, SourcePort: c.SourcePort, Connection: c.Connection, Path: c.Path, Interval: c.interval, Payload: c.Payload, Reversed: c.reversed, Rate: c.Rate,
 		Unconnected: c.Unconnected, Wire: c.Wire,
 	}
 	if p.Protocol == "" {

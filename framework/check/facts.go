@@ -69,7 +69,7 @@ func (n *Network) lookupsToReportCases(step string, within time.Duration, relaps
 		n.journal.WithClusterModel(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
 		if !c.Met {
 			c.Facts.Observed = cmp.Or(wrongResultByDNSStatus[answers[i].Said], bug.NoAnswer)
-			if l.Want.Absent && answers[i].Said == candidate.Found {
+			if l.Want.absent && answers[i].Said == candidate.Found {
 				c.Facts.Observed = bug.Unexpected
 			}
 		}

@@ -170,8 +170,8 @@ func InPart(why string, ids ...spec.ID) {
 	})
 }
 
-// Inconclusive marks requirement id as inconclusive, unless the check also fails it. The check continues, and need not have declared id.
-func Inconclusive(id spec.ID, why string) {
+// markInconclusive marks requirement id as inconclusive, unless the check also fails it. The check continues, and need not have declared id.
+func markInconclusive(id spec.ID, why string) {
 	note(func(l *ledger) {
 		if l.inconclusiveReasons == nil {
 			l.inconclusiveReasons = map[spec.ID]string{}

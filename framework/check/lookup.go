@@ -37,8 +37,8 @@ func (l Lookup) From(pod candidate.Pod) Lookup {
 // RecordsWant is an expectation about a DNS answer.
 type RecordsWant struct {
 	Text string
-	// Absent is set if no records are expected. A DNS server that knows no names would pass too, so a name that must exist is also queried.
-	Absent bool
+	// absent is set if no records are expected. A DNS server that knows no names would pass too, so a name that must exist is also queried.
+	absent bool
 	Met    func(candidate.Question, candidate.Resolution) bool
 }
 
@@ -132,7 +132,7 @@ func AliasFor(target string) RecordsWant {
 
 // NoRecords expects no records of the queried type. NXDOMAIN is accepted too.
 func NoRecords() RecordsWant {
-	return RecordsWant{Text: "no records", Absent: true, Met: func(_ candidate.Question, got candidate.Resolution) bool {
+	return RecordsWant{Text: "no records", absent: true, Met: func(_ candidate.Question, got candidate.Resolution) bool {
 		return got.Said == candidate.NoName || got.Said == candidate.NoRecords
 	}}
 }
@@ -261,7 +261,7 @@ func (n *Network) verifyDNSWorks(ctx context.Context, lookups []Lookup, got []ca
 	failed, absent := false, false
 	for i, l := range lookups {
 		failed = failed || queryFailed(got[i])
-		absent = absent || l.Want.Absent
+		absent = absent || l.Want.absent
 	}
 	if !failed && !absent {
 		return
@@ -331,7 +331,7 @@ func describeAnswer(got candidate.Resolution) string {
 // NameExists expects NOERROR, with or without records, if exists is true. Otherwise it expects NXDOMAIN.
 func NameExists(exists bool) RecordsWant {
 	if !exists {
-		return RecordsWant{Text: "NXDOMAIN", Absent: true, Met: func(_ candidate.Question, got candidate.Resolution) bool { return got.Said == candidate.NoName }}
+		return RecordsWant{Text: "NXDOMAIN", absent: true, Met: func(_ candidate.Question, got candidate.Resolution) bool { return got.Said == candidate.NoName }}
 	}
 	return RecordsWant{Text: "NOERROR", Met: func(_ candidate.Question, got candidate.Resolution) bool {
 		return got.Said == candidate.NoRecords || len(got.Records) > 0

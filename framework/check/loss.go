@@ -53,7 +53,7 @@ func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outco
 		c := &cases[i]
 		p := c.probe()
 		p.Timeout, p.Repeats = LossTimeout, udpRetransmissions
-		if c.Want.ConnectionRefused {
+		if c.Want.connectionRefused {
 			p.Repeats = int(LossTimeout/time.Second) - 1
 		}
 		// Requests that share a connection or source port must be sent in order. Others go in batches, so that their timeouts overlap.
@@ -120,7 +120,7 @@ func mayBeLostInBurst(outcomes []candidate.Outcome) bool {
 // about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such errors. The previous poll, or
 // another check with the same client, may have used up that allowance.
 func mayBeICMPRateLimited(c *Case, outcomes []candidate.Outcome) bool {
-	return c.Want.ConnectionRefused && allOutcomesMatch(outcomes, func(o candidate.Outcome) bool { return isRefused(o) || o.Result == candidate.Dropped })
+	return c.Want.connectionRefused && allOutcomesMatch(outcomes, func(o candidate.Outcome) bool { return isRefused(o) || o.Result == candidate.Dropped })
 }
 
 // sawRefusal reports whether any request of the client was refused. It looks at all cases, because the ICMP rate limit is per client.

@@ -57,7 +57,7 @@ func (n *Network) markRouterErrors(ctx context.Context, cases []Case, outcomes [
 	unreachable := func(o candidate.Outcome) bool { return o.Result == candidate.Unreachable }
 	var marked [][]candidate.Outcome
 	for i, seen := range outcomes {
-		if c := &cases[i]; c.Want.ConnectionRefused && slices.ContainsFunc(seen, unreachable) {
+		if c := &cases[i]; c.Want.connectionRefused && slices.ContainsFunc(seen, unreachable) {
 			icmpError := n.icmpErrorForUnassignedAddress(ctx, c)
 			seen = slices.Clone(seen)
 			for k, o := range seen {

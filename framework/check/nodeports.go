@@ -11,9 +11,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // FreeNodePorts returns n different free node ports that the check may request. They come from the lower (static) band of the range (KEP-3668), which a server
@@ -145,7 +145,7 @@ func (cp *ControlPlane) workerPortsIn(ports spec.PortRange) []int32 {
 	return cp.workerPortsInShard(harness.Active.Beside, ports)
 }
 
-func (cp *ControlPlane) workerPortsInShard(shard candidate.Shard, ports spec.PortRange) (own []int32) {
+func (cp *ControlPlane) workerPortsInShard(shard environment.Shard, ports spec.PortRange) (own []int32) {
 	suite, _ := ginkgo.GinkgoConfiguration()
 	from, share := shard.Share(ports.Size())
 	mine := processSharePredicate(from, share, max(1, suite.ParallelTotal), max(1, suite.ParallelProcess))
@@ -163,7 +163,7 @@ func (cp *ControlPlane) workerPortsInShard(shard candidate.Shard, ports spec.Por
 // returns the same port again only after the check has used all the ports assigned to its worker process.
 func (n *Network) HostPort() int {
 	ginkgo.GinkgoHelper()
-	ports, shard := n.description.BackendPorts, candidate.Shard{}
+	ports, shard := n.description.BackendPorts, environment.Shard{}
 	if ports.First == 0 {
 		_, ports = n.description.SplitHostPorts()
 		shard = harness.Active.Beside

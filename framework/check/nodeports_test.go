@@ -3,7 +3,7 @@ package check
 import (
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // Each number must belong to exactly one process of one shard, even if the shards have different numbers of processes.
@@ -12,7 +12,7 @@ func TestProcessesOfShardsShareNoNodePort(t *testing.T) {
 	for _, processes := range [][]int{{8}, {8, 3}, {1, 8, 4}, {2, 2, 2, 2, 2}} {
 		owners := make([]int, band)
 		for i, n := range processes {
-			first, size := candidate.Shard{Index: i + 1, Of: len(processes)}.Share(band)
+			first, size := environment.Shard{Index: i + 1, Of: len(processes)}.Share(band)
 			for p := range n {
 				mine, has := processSharePredicate(first, size, n, p+1), 0
 				for number := range band {

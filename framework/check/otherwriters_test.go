@@ -12,9 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/check/transport"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // invalidServiceServer is an API server that stores one invalid Service. It rejects every update of it that keeps the cluster IP.
@@ -54,7 +54,7 @@ func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 		}}
 		client, err := apiclient.New(&rest.Config{
 			Host: "http://server", QPS: -1, ContentConfig: rest.ContentConfig{ContentType: "application/json"},
-			Transport: transport.OtherWriters{Next: server, ForeignMetadata: transport.NewForeignMetadata(&candidate.Admission{Finalizers: []string{"example.com/guard"}}, func(string) bool { return true })},
+			Transport: transport.OtherWriters{Next: server, ForeignMetadata: transport.NewForeignMetadata(&environment.Admission{Finalizers: []string{"example.com/guard"}}, func(string) bool { return true })},
 		})
 		if err != nil {
 			t.Fatal(err)

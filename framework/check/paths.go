@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -64,8 +65,8 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 			c.From, left.missing = n.clientFor(c.From, c.To)
 			if why := n.unservedPathOmission(&c); why != nil {
 				left.missing = why
-			} else if slices.Contains(n.featuresOfCase(&c), spec.FeatureLoadBalancer) && Restricted(candidate.OverwrittenStatus) {
-				left.missing = new(omissionForRestriction(candidate.OverwrittenStatus))
+			} else if slices.Contains(n.featuresOfCase(&c), spec.FeatureLoadBalancer) && Restricted(environment.OverwrittenStatus) {
+				left.missing = new(omissionForRestriction(environment.OverwrittenStatus))
 			}
 		}
 		if left.unclaimed == "" && left.missing == nil && !n.isPathBroken(&c) {
@@ -81,8 +82,8 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 // network of another node can stand in for a missing external client, but only for a node port with externalTrafficPolicy Cluster.
 // Local cannot be tested that way, because a proxy may treat traffic from nodes as if the policy were Cluster.
 func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *result.Omission) {
-	if from.Node != "" && Restricted(candidate.NoHostNetwork) {
-		return from, new(omissionForRestriction(candidate.NoHostNetwork))
+	if from.Node != "" && Restricted(environment.NoHostNetwork) {
+		return from, new(omissionForRestriction(environment.NoHostNetwork))
 	}
 	if from.Gateway == "" || n.description.Has(spec.RoutedClient) {
 		return from, nil
@@ -102,7 +103,7 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	n.mu.Lock()
 	clusterPolicy := n.hasClusterPolicy[int32(to.Port())]
 	n.mu.Unlock()
-	if node != "" && from.Address == 0 && clusterPolicy && n.description.Has(spec.TwoNodes) && !Restricted(candidate.NoHostNetwork) {
+	if node != "" && from.Address == 0 && clusterPolicy && n.description.Has(spec.TwoNodes) && !Restricted(environment.NoHostNetwork) {
 		return Host(n.otherNode(Host(node))), nil
 	}
 	return from, &missing

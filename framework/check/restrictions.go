@@ -13,21 +13,21 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/transport"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
-func omissionForRestriction(r candidate.Restriction) result.Omission {
+func omissionForRestriction(r environment.Restriction) result.Omission {
 	return result.Omission{Path: r.Cases(), Reason: r.Cause(), TestedBy: result.ByUnrestricted, Code: verdict.Restricted}
 }
 
 // Restricted reports whether the cluster has restriction r, such as NoHostNetwork. If so, the report lists an omission, and the check must skip those cases.
-func Restricted(r candidate.Restriction) bool {
+func Restricted(r environment.Restriction) bool {
 	if !harness.Admission().Restricts(r) {
 		return false
 	}
@@ -36,7 +36,7 @@ func Restricted(r candidate.Restriction) bool {
 }
 
 // NeedUnrestricted ends the check as not tested if the cluster has restriction r.
-func NeedUnrestricted(r candidate.Restriction) {
+func NeedUnrestricted(r environment.Restriction) {
 	ginkgo.GinkgoHelper()
 	if Restricted(r) {
 		endForOmission(omissionForRestriction(r))
@@ -52,7 +52,7 @@ func endForOmission(o result.Omission) {
 
 // findOverwrittenStatus detects a controller that overwrites the status of LoadBalancer Services of any class, as the one in k3s does. It
 // writes the status of a Service whose class nothing implements, adds an EndpointSlice, and watches whether the status changes.
-func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace string, found *candidate.Admission) {
+func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace string, found *environment.Admission) {
 	const reaction = 3 * time.Second // how long to watch; verifyIngressStatus catches a slower controller during the checks
 	services, svc := cp.client.CoreV1().Services(namespace), Service("status", OfType(corev1.ServiceTypeLoadBalancer))
 	svc.Spec.Selector, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = nil, new(NoLoadBalancerClass), new(false)
@@ -69,9 +69,9 @@ func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace stri
 	_ = wait.PollUntilContextTimeout(ctx, transport.RetryPause, reaction, false, func(ctx context.Context) (bool, error) {
 		now, err := services.Get(ctx, svc.Name, metav1.GetOptions{})
 		if err == nil && now.ResourceVersion != svc.ResourceVersion && !reflect.DeepEqual(now.Status.LoadBalancer, svc.Status.LoadBalancer) {
-			found.Restrict(candidate.OverwrittenStatus, fmt.Sprintf("status.loadBalancer became %s when an EndpointSlice was added", transport.MustJSON(now.Status.LoadBalancer)))
+			found.Restrict(environment.OverwrittenStatus, fmt.Sprintf("status.loadBalancer became %s when an EndpointSlice was added", transport.MustJSON(now.Status.LoadBalancer)))
 		}
-		return found.Restricts(candidate.OverwrittenStatus), err
+		return found.Restricts(environment.OverwrittenStatus), err
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 
 // isCheap reports whether a case can afford many requests: none of them is paced, large or allowed to time out.
 func (c *Case) isCheap() bool {
-	return !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == "" && !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}})
+	return !c.Want.Silent && c.interval == 0 && c.Payload == 0 && c.Wire == "" && !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}})
 }
 
 // maxSampledBackends bounds the sample of a case in a check with many backends. Such a check sets its own sample size.

@@ -10,9 +10,9 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // ServiceCIDRs is the path of the ServiceCIDR objects (KEP-1880).
@@ -30,18 +30,18 @@ func ServiceCIDR(name string, cidrs ...string) []byte {
 }
 
 // ServiceCIDRPool returns the address ranges in which the check may add ServiceCIDRs. A dedicated API server gets an empty pool, which allows all.
-func (cp *ControlPlane) ServiceCIDRPool() candidate.ServiceCIDRPool {
+func (cp *ControlPlane) ServiceCIDRPool() environment.ServiceCIDRPool {
 	if what := harness.Active.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.lease.ServiceCIDRs()).String(), "") {
 		return what.ServiceCIDRPool
 	}
-	return candidate.ServiceCIDRPool{}
+	return environment.ServiceCIDRPool{}
 }
 
 // AddServiceCIDR creates a ServiceCIDR for the duration of the check, and returns its name. The cleanup deletes the
 // Services first, because no address may outlive its range.
 func (cp *ControlPlane) AddServiceCIDR(ctx context.Context, cidrs ...string) string {
 	ginkgo.GinkgoHelper()
-	NeedUnrestricted(candidate.NoServiceCIDRs)
+	NeedUnrestricted(environment.NoServiceCIDRs)
 	for _, text := range cidrs {
 		if cidr, err := netip.ParsePrefix(text); err == nil && !cp.ServiceCIDRPool().Allows(cidr) {
 			LeaveUnjudged("a --service-cidr-pool with "+text, "the check adds a ServiceCIDR that is outside of --service-cidr-pool")

@@ -31,10 +31,10 @@ func OrderedBy() int {
 	return n
 }
 
-// TrialsWithin returns a number of independent trials. After them, the share of an event of probability p differs from
+// trialsWithin returns a number of independent trials. After them, the share of an event of probability p differs from
 // p by at most t (0 < t < p, p+t < 1), on either side. sides is how many one-sided demands are made. The probability
 // that one of them fails is below FalseAlarm (Chernoff's bound).
-func TrialsWithin(p, t float64, sides int) int {
+func trialsWithin(p, t float64, sides int) int {
 	rate := min(divergence(p+t, p), divergence(p-t, p))
 	return int(math.Ceil(math.Log(float64(sides)/FalseAlarm) / rate))
 }

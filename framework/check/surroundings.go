@@ -10,13 +10,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 const unassignedProbeTimeout = 3 * time.Second
 
 // FindSurroundings probes how the network treats a pod's TCP connection to an unassigned address. The packets can leave the cluster, so only
 // `conformance init` calls it, to explain what an unused port of a Service does.
-func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candidate.Surrounding, err error) {
+func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []environment.Surrounding, err error) {
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
 	if err != nil {
 		return nil, err
@@ -31,7 +32,7 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 	for _, a := range node.Addresses {
 		to := unassignedAddress(&what, a)
 		probes = append(probes, candidate.Probe{From: FromPod(pod), To: netip.AddrPortFrom(to, 80), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: unassignedProbeTimeout})
-		found = append(found, candidate.Surrounding{Clients: "pods", To: to, Protocol: corev1.ProtocolTCP})
+		found = append(found, environment.Surrounding{Clients: "pods", To: to, Protocol: corev1.ProtocolTCP})
 	}
 	outcomes, err := plane.Send(ctx, probes)
 	if err != nil {
@@ -40,7 +41,7 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 	for i, os := range outcomes {
 		found[i].Says = describeUnassignedOutcome(os[0])
 	}
-	return slices.DeleteFunc(found, func(s candidate.Surrounding) bool { return s.Says == "" }), nil
+	return slices.DeleteFunc(found, func(s environment.Surrounding) bool { return s.Says == "" }), nil
 }
 
 // describeUnassignedOutcome describes the outcome of a probe to an unassigned address. It returns "" if the client could not send.

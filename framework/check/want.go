@@ -23,8 +23,8 @@ type Want struct {
 	Still *Want
 	// Silent is set if a client without any connectivity would pass too. A request straight to a pod IP then verifies the client's connectivity.
 	Silent bool
-	// ConnectionRefused is set if a rejection is expected. Unreachable counts as a rejection, unless unassigned addresses give the same error.
-	ConnectionRefused bool
+	// connectionRefused is set if a rejection is expected. Unreachable counts as a rejection, unless unassigned addresses give the same error.
+	connectionRefused bool
 	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
 	AboutSource, AboutPort bool
 
@@ -110,7 +110,7 @@ func wantEvenShares(pods []candidate.Pod, tolerance float64) Want {
 	}
 	n := float64(len(pods))
 	t := tolerance / n
-	requests := TrialsWithin(1/n, t, 2*len(pods))
+	requests := trialsWithin(1/n, t, 2*len(pods))
 	still := AnsweredBy(pods...)
 	return Want{Still: &still, Text: fmt.Sprintf("answered evenly by %s (share %.2f ± %.2f)", joinPodNames(pods), 1/n, t), Shots: requests, Met: func(os []candidate.Outcome) bool {
 		count := map[candidate.PodName]int{}
@@ -134,10 +134,10 @@ func AlwaysBySame(pods ...candidate.Pod) Want {
 	})
 }
 
-// ConnectionRefused expects every request to be rejected with a TCP reset or an ICMP error. A timeout does not meet it,
+// connectionRefused expects every request to be rejected with a TCP reset or an ICMP error. A timeout does not meet it,
 // and neither does a network that has no route to the address.
 func ConnectionRefused() Want {
-	return Want{Text: "refused", Shots: 2, Silent: true, ConnectionRefused: true, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "refused", Shots: 2, Silent: true, connectionRefused: true, Met: func(os []candidate.Outcome) bool {
 		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Refused || o.Result == candidate.Unreachable
 		})
@@ -238,13 +238,13 @@ func AllOf(wants ...Want) Want {
 		all.Shots, all.backends = max(all.Shots, w.Shots), max(all.backends, w.backends)
 		all.AboutSource, all.AboutPort = all.AboutSource || w.AboutSource, all.AboutPort || w.AboutPort
 		all.Silent = all.Silent || w.Silent
-		all.ConnectionRefused = all.ConnectionRefused || w.ConnectionRefused
+		all.connectionRefused = all.connectionRefused || w.connectionRefused
 	}
 	all.Text = strings.Join(texts, "; ")
 	return all
 }
 
-// NoEndpoints returns the expectation for a Service without usable endpoints: ConnectionRefused if the implementation
+// NoEndpoints returns the expectation for a Service without usable endpoints: connectionRefused if the implementation
 // declares "reject", Dropped if it declares "drop", and otherwise Unanswered.
 func (n *Network) NoEndpoints(declared string) Want {
 	switch declared {

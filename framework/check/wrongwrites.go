@@ -9,9 +9,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -61,7 +61,7 @@ func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created b
 		noteWrongWrite(now.Name, "Service %s has %d of %d ports", now.Name, got, want)
 		noteLostValue()
 	}
-	if class := now.Spec.LoadBalancerClass; class != nil && writes.Provisioned(&w.Requested.Spec) && !harness.Admission().Restricts(candidate.DefaultClass) {
+	if class := now.Spec.LoadBalancerClass; class != nil && writes.Provisioned(&w.Requested.Spec) && !harness.Admission().Restricts(environment.DefaultClass) {
 		noteWrongWrite(now.Name, "Service %s has the loadBalancerClass %s, which nobody set", now.Name, *class)
 	}
 	if old == nil || providerMayHandle(old) || providerMayHandle(now) { // a provider writes metadata and status at any time

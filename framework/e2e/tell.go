@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/util/glob"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -44,7 +45,7 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 		}
 	}
 	for _, x := range r.UnexpectedPasses {
-		if tested && x.Requirement == id && (x.Check == "" || spec.Glob(x.Check)(name)) {
+		if tested && x.Requirement == id && (x.Check == "" || glob.Compile(x.Check)(name)) {
 			t.Errorf("a known deviation did not occur; update the list: %s", x.Reason)
 		}
 	}

@@ -10,16 +10,17 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/blang/semver/v4"
-
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // Catalogue is the whole specification, in the order of its files.
 type Catalogue struct {
-	Documents    []Document
+	Documents    []provenance.Document
 	Requirements []Requirement
 	byID         map[ID]*Requirement
 	foundations  map[ID][]ID // what each builds on, directly or through others
@@ -55,10 +56,10 @@ func NewCatalogue(requirements []Requirement) *Catalogue {
 func (c *Catalogue) Get(id ID) *Requirement { return c.byID[id] }
 
 type file struct {
-	Area         Area          `json:"area"`
-	Documents    []Document    `json:"documents"`
-	Requirements []Requirement `json:"requirements"`
-	BuildsOn     []building    `json:"buildsOn"`
+	Area         Area                  `json:"area"`
+	Documents    []provenance.Document `json:"documents"`
+	Requirements []Requirement         `json:"requirements"`
+	BuildsOn     []building            `json:"buildsOn"`
 }
 
 // Load reads and validates every *.yaml file of dir but for translations. All problems are returned joined, each with file and ID.
@@ -125,10 +126,10 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 		}
 	}
 	for i, d := range c.Documents {
-		if !slices.Contains(Bases, d.Basis) || d.AsOf == "" {
-			problems = append(problems, fmt.Errorf("%s: document %s needs a basis (one of %v) and asOf", dir, d.ID, Bases))
+		if !slices.Contains(provenance.Bases, d.Basis) || d.AsOf == "" {
+			problems = append(problems, fmt.Errorf("%s: document %s needs a basis (one of %v) and asOf", dir, d.ID, provenance.Bases))
 		}
-		if slices.ContainsFunc(c.Documents[:i], func(e Document) bool { return e.ID == d.ID }) {
+		if slices.ContainsFunc(c.Documents[:i], func(e provenance.Document) bool { return e.ID == d.ID }) {
 			problems = append(problems, fmt.Errorf("%s: document %s is listed twice", dir, d.ID))
 		}
 	}
@@ -142,20 +143,20 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 }
 
 // basis is the strongest basis among the sources of a requirement.
-func (c *Catalogue) basis(r *Requirement) Basis {
-	strongest := len(Bases)
+func (c *Catalogue) basis(r *Requirement) provenance.Basis {
+	strongest := len(provenance.Bases)
 	for _, s := range r.Sources {
 		id, _, _ := strings.Cut(s, "#")
 		for _, d := range c.Documents {
-			if at := slices.Index(Bases, d.Basis); d.ID == id && at >= 0 {
+			if at := slices.Index(provenance.Bases, d.Basis); d.ID == id && at >= 0 {
 				strongest = min(strongest, at)
 			}
 		}
 	}
-	if strongest == len(Bases) {
+	if strongest == len(provenance.Bases) {
 		return ""
 	}
-	return Bases[strongest]
+	return provenance.Bases[strongest]
 }
 
 var idPattern = regexp.MustCompile(`^(alloc|api|proxy)(-[a-z0-9]+)+$`)
@@ -183,7 +184,7 @@ func (c *Catalogue) problems(r *Requirement) (ps []error) {
 	}
 	for _, s := range r.Sources {
 		doc, _, _ := strings.Cut(s, "#")
-		if !slices.ContainsFunc(c.Documents, func(d Document) bool { return d.ID == doc }) {
+		if !slices.ContainsFunc(c.Documents, func(d provenance.Document) bool { return d.ID == doc }) {
 			bad("unknown document %q in source %q", doc, s)
 		}
 	}
@@ -196,12 +197,12 @@ func (c *Catalogue) problems(r *Requirement) (ps []error) {
 		bad("alsoIfClaimed has no effect unless needs has %s", KubeProxy)
 	}
 	for _, d := range r.Deviations {
-		if d.Class != "" && !slices.Contains(DeviationClasses, d.Class) {
-			bad("unknown deviation class %q; valid classes: %v", d.Class, DeviationClasses)
+		if d.Class != "" && !slices.Contains(deviation.Classes, d.Class) {
+			bad("unknown deviation class %q; valid classes: %v", d.Class, deviation.Classes)
 		}
 	}
 	for _, v := range append([]string{r.Versions}, deviationVersions(r)...) {
-		if _, err := ParseVersions(v); err != nil {
+		if _, err := kubeversion.ParseConstraint(v); err != nil {
 			bad("versions %q: %w", v, err)
 		}
 	}
@@ -214,36 +215,3 @@ func deviationVersions(r *Requirement) (vs []string) {
 	}
 	return vs
 }
-
-// ParseVersions turns a constraint on Kubernetes minor versions into a predicate on a server's git version ("v1.37.1").
-// A constraint is made of >=X.Y and <X.Y (a patch number may follow), which all must hold. Alternatives are separated
-// by "||": ">=1.31 <1.36 || >=1.37". The empty constraint admits everything. Only the leading numbers of a version
-// count. A version without any is admitted, for a candidate may be unversioned.
-func ParseVersions(constraint string) (func(version string) bool, error) {
-	if constraint == "" {
-		return func(string) bool { return true }, nil
-	}
-	terms := strings.Fields(constraint)
-	for i, term := range terms {
-		if term == "||" {
-			continue
-		}
-		if !versionTerm.MatchString(term) {
-			return nil, fmt.Errorf("%q is not >=X.Y or <X.Y; write a constraint like >=1.33 or >=1.31 <1.36", term)
-		}
-		if strings.Count(term, ".") == 1 {
-			terms[i] = term + ".0"
-		}
-	}
-	admits, err := semver.ParseRange(strings.Join(terms, " "))
-	if err != nil {
-		return nil, fmt.Errorf("write a constraint like >=1.33 or >=1.31 <1.36: %w", err)
-	}
-	return func(version string) bool {
-		v, err := leadingVersion(version)
-		return err != nil || admits(v)
-	}, nil
-}
-
-// versionTerm leaves out =, !=, > and <=: on minor versions they would read like X.Y and mean X.Y.0.
-var versionTerm = regexp.MustCompile(`^(>=|<)[0-9]+\.[0-9]+(\.[0-9]+)?$`)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
 // Foundation is a requirement that another requirement depends on. If the foundation fails, the dependent requirement cannot be tested.
@@ -68,7 +70,7 @@ func (c *Catalogue) build(all []building) (problems []error) {
 			if !strings.Contains(pattern, "*") {
 				continue
 			}
-			matched, matches := false, Glob(pattern)
+			matched, matches := false, glob.Compile(pattern)
 			for k := range c.Requirements {
 				r := &c.Requirements[k]
 				if r.Unchecked == "" && matches(string(r.ID)) {

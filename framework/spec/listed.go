@@ -8,18 +8,20 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 )
 
 // listedDeviation holds the fields that the catalogue needs from a built-in known deviation (expected failure). Package report reads the rest.
 type listedDeviation struct {
-	Requirement ID             `json:"requirement"`
-	Versions    string         `json:"versions"`
-	ProxyMode   string         `json:"proxyMode"`
-	Class       DeviationClass `json:"class"`
-	Reason      string         `json:"reason"`
-	Source      string         `json:"source"`
-	WaitsFor    string         `json:"waitsFor"`
-	Expires     string         `json:"expires"`
+	Requirement ID              `json:"requirement"`
+	Versions    string          `json:"versions"`
+	ProxyMode   string          `json:"proxyMode"`
+	Class       deviation.Class `json:"class"`
+	Reason      string          `json:"reason"`
+	Source      string          `json:"source"`
+	WaitsFor    string          `json:"waitsFor"`
+	Expires     string          `json:"expires"`
 }
 
 // takeListed adds the built-in known deviations from the files dir/IMPLEMENTATION.yaml to their requirements, so that the catalogue need
@@ -57,7 +59,7 @@ func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 				}
 			}
 			who := strings.TrimSpace(implementation + " " + strings.Join(modes, " and "))
-			r.Deviations = append(r.Deviations, Deviation{
+			r.Deviations = append(r.Deviations, deviation.Deviation{
 				Implementation: who, Versions: x.Versions, Class: x.Class, Behavior: x.Reason, Source: x.Source, WaitsFor: x.WaitsFor, Expires: x.Expires,
 			})
 		}

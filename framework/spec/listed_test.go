@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 )
 
 func TestDeviationsComeFromThePublishedLists(t *testing.T) {
@@ -19,9 +21,9 @@ deviations:
 	if err := c.takeListed(lists, "lists"); err != nil {
 		t.Fatal(err)
 	}
-	want := []Deviation{
+	want := []deviation.Deviation{
 		{Implementation: "someproxy iptables and nftables", Behavior: "Drops it.", Source: "x.go"},
-		{Implementation: "someproxy", Versions: "<1.34", Class: DeviationIntended, Behavior: "Refuses it."},
+		{Implementation: "someproxy", Versions: "<1.34", Class: deviation.Intended, Behavior: "Refuses it."},
 	}
 	if got := c.Get("alloc-second").Deviations; !reflect.DeepEqual(got, want) {
 		t.Errorf("deviations %+v", got)

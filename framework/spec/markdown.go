@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 )
 
 // Markdown renders the catalogue for people: documents, an overview with counts, and every requirement by area and
@@ -82,13 +84,13 @@ A candidate claims *profiles*. Each requirement belongs to one, and each optiona
 |---|--:|--:|--:|
 `)
 	for _, p := range c.Profiles() {
-		counts := map[Basis]int{}
+		counts := map[provenance.Basis]int{}
 		for _, r := range c.Requirements {
 			if r.Profile == p {
 				counts[r.Basis]++
 			}
 		}
-		fmt.Fprintf(b, "| %s | %d | %d | %d |\n", p, counts[OnDocument], counts[OnConvention], counts[OnUpstream])
+		fmt.Fprintf(b, "| %s | %d | %d | %d |\n", p, counts[provenance.OnDocument], counts[provenance.OnConvention], counts[provenance.OnUpstream])
 	}
 }
 

@@ -3,6 +3,8 @@ package spec
 import (
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 )
 
 // Profile is a set of requirements that an implementation claims to support as a whole. Each optional feature is a profile with the same name.
@@ -95,7 +97,7 @@ func (r *Requirement) profile() Profile {
 		return p
 	case IsOptional(r.Feature):
 		return Profile(r.Feature)
-	case r.Basis == OnDocument && r.AlsoIfClaimed == "":
+	case r.Basis == provenance.OnDocument && r.AlsoIfClaimed == "":
 		return ProfileCore
 	case r.Area == Proxy:
 		return ProfileProxy

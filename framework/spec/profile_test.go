@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 )
 
 // A requirement's most authoritative source determines its Basis. Its Basis and its feature determine its profile.
@@ -15,16 +17,16 @@ func TestBasisAndProfile(t *testing.T) {
 `
 	for name, test := range map[string]struct {
 		fields  map[string]string
-		basis   Basis
+		basis   provenance.Basis
 		profile Profile
 	}{
-		"document":                   {map[string]string{"sources": "[source#x, page#part, kep#1]"}, OnDocument, ProfileCore},
-		"convention of an API":       {map[string]string{"sources": "[source#x, kep#1]"}, OnConvention, ProfileAPI},
-		"source of an API":           {map[string]string{"sources": "[source#x]"}, OnUpstream, ProfileAPI},
-		"source of a proxy":          {map[string]string{"sources": "[source#x]", "area": "proxy", "id": "proxy-one"}, OnUpstream, ProfileProxy},
-		"mode of kube-proxy":         {map[string]string{"feature": "KubeProxyIPVS", "area": "proxy", "id": "proxy-one"}, OnDocument, ProfileIPVS},
-		"optional feature":           {map[string]string{"feature": FeatureNodePort}, OnDocument, Profile(FeatureNodePort)},
-		"optional feature by source": {map[string]string{"feature": FeatureNodePort, "sources": "[source#x]"}, OnUpstream, Profile(FeatureNodePort)},
+		"document":                   {map[string]string{"sources": "[source#x, page#part, kep#1]"}, provenance.OnDocument, ProfileCore},
+		"convention of an API":       {map[string]string{"sources": "[source#x, kep#1]"}, provenance.OnConvention, ProfileAPI},
+		"source of an API":           {map[string]string{"sources": "[source#x]"}, provenance.OnUpstream, ProfileAPI},
+		"source of a proxy":          {map[string]string{"sources": "[source#x]", "area": "proxy", "id": "proxy-one"}, provenance.OnUpstream, ProfileProxy},
+		"mode of kube-proxy":         {map[string]string{"feature": "KubeProxyIPVS", "area": "proxy", "id": "proxy-one"}, provenance.OnDocument, ProfileIPVS},
+		"optional feature":           {map[string]string{"feature": FeatureNodePort}, provenance.OnDocument, Profile(FeatureNodePort)},
+		"optional feature by source": {map[string]string{"feature": FeatureNodePort, "sources": "[source#x]"}, provenance.OnUpstream, Profile(FeatureNodePort)},
 	} {
 		c := mustLoad(t, map[string]string{"documents.yaml": documents, "x.yaml": requirement(test.fields)})
 		if r := c.Requirements[0]; r.Basis != test.basis || r.Profile != test.profile {

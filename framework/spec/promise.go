@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 )
 
 // CheckPromises returns an error for each MUST that no adopted document promises.
@@ -15,13 +17,13 @@ func (c *Catalogue) CheckPromises() error {
 		problem := ""
 		switch {
 		case r.Level != Must:
-		case slices.ContainsFunc(c.References(r), func(s Reference) bool { return s.Document.Draft }):
+		case slices.ContainsFunc(c.References(r), func(s provenance.Reference) bool { return s.Document.Draft }):
 			problem = "a MUST cannot rest on a draft; cite an adopted document instead, or lower the level"
 		case (r.PromisedBy == "") == (r.InferredFrom == ""):
 			problem = "a MUST needs exactly one of promisedBy and inferredFrom"
 		case r.PromisedBy != "" && !slices.Contains(r.Sources, r.PromisedBy):
 			problem = "promisedBy is not one of its sources"
-		case r.Basis == OnUpstream || strings.HasPrefix(r.PromisedBy, string(OnUpstream)):
+		case r.Basis == provenance.OnUpstream || strings.HasPrefix(r.PromisedBy, string(provenance.OnUpstream)):
 			problem = "the source of Kubernetes promises nothing; cite a document or lower the level"
 		}
 		if problem != "" {

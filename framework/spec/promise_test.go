@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 )
 
 func TestEveryMustRestsOnAnAdoptedDocument(t *testing.T) {
@@ -33,10 +35,10 @@ func TestEveryMustRestsOnAnAdoptedDocument(t *testing.T) {
 func TestEveryDeviationHasAClassAndOnlyBugsWaitForAFix(t *testing.T) {
 	for _, r := range Default().Requirements {
 		for _, d := range r.Deviations {
-			if !slices.Contains(DeviationClasses, d.Class) {
-				t.Errorf("%s: the deviation of %s has the class %q, want one of %v", r.ID, d.Implementation, d.Class, DeviationClasses)
+			if !slices.Contains(deviation.Classes, d.Class) {
+				t.Errorf("%s: the deviation of %s has the class %q, want one of %v", r.ID, d.Implementation, d.Class, deviation.Classes)
 			}
-			if d.Class != DeviationBug && (d.WaitsFor != "" || d.Expires != "") {
+			if d.Class != deviation.Bug && (d.WaitsFor != "" || d.Expires != "") {
 				t.Errorf("%s: the deviation of %s is not a bug; remove waitsFor and expires", r.ID, d.Implementation)
 			}
 		}

@@ -3,7 +3,12 @@
 // IDs are generated Go constants (ids.go), so that a check of an unknown requirement does not compile.
 package spec
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
+)
 
 // ID names a requirement, for example "alloc-upper-band-first". IDs never change their meaning: a
 // requirement that is withdrawn takes its ID with it.
@@ -29,19 +34,6 @@ const (
 	APISchema  Area = "apischema"
 	Proxy      Area = "proxy"
 )
-
-// Basis is what a demand rests on.
-type Basis string
-
-// The bases, the strongest first.
-const (
-	OnDocument   Basis = "document"   // the documents that the specification is compiled from
-	OnConvention Basis = "convention" // conventions of the Kubernetes API, enhancement proposals, RFCs, other pages of kubernetes.io
-	OnUpstream   Basis = "upstream"   // the source and the runs of Kubernetes alone
-)
-
-// Bases lists every basis, the strongest first.
-var Bases = []Basis{OnDocument, OnConvention, OnUpstream}
 
 // Capability is something that a candidate must offer for a check to be possible. A check asks for
 // capabilities, never for a tier.
@@ -112,37 +104,6 @@ var Capabilities = []Capability{
 	TwoNodes, ExternalClient, RoutedClient, LargeServiceCIDR, RawSockets,
 }
 
-// DeviationClass says why an implementation deviates from a requirement.
-type DeviationClass string
-
-// The classes. Only a bug waits for a fix.
-const (
-	DeviationBug          DeviationClass = "bug"          // a bug against documented behavior
-	DeviationIntended     DeviationClass = "intended"     // done on purpose, or a known trade-off
-	DeviationUndocumented DeviationClass = "undocumented" // no document promises what the check asks
-)
-
-// DeviationClasses lists every class, for validation.
-var DeviationClasses = []DeviationClass{DeviationBug, DeviationIntended, DeviationUndocumented}
-
-// Deviation is a place where a known implementation is documented or was observed to differ from a requirement.
-type Deviation struct {
-	// Implementation that deviates, for example "kubernetes" or "kube-proxy ipvs".
-	Implementation string `json:"implementation"`
-	// Versions is a version constraint such as ">=1.33" or ">=1.31 <1.36"; empty means every supported version.
-	Versions string `json:"versions,omitempty"`
-	// Class says why the implementation deviates. Every built-in deviation has one.
-	Class DeviationClass `json:"class,omitempty"`
-	// Behavior says what is done instead.
-	Behavior string `json:"behavior"`
-	// Source is where the cause stands (file:line of a version, issue, KEP).
-	Source string `json:"source,omitempty"`
-	// WaitsFor says what is expected to end the deviation; empty unless it is a bug in the latest release that a check shows.
-	WaitsFor string `json:"waitsFor,omitempty"`
-	// Expires is the day (YYYY-MM-DD) on which maintainers should review the deviation; empty means never. It does not affect verdicts.
-	Expires string `json:"expires,omitempty"`
-}
-
 // Requirement is one testable statement of the specification.
 type Requirement struct {
 	ID        ID     `json:"id"`
@@ -163,9 +124,9 @@ type Requirement struct {
 	// capability KubeProxy, unless the claim names this feature or profile, or ProfileProxy.
 	AlsoIfClaimed Profile `json:"alsoIfClaimed,omitempty"`
 	// FutureConformance is set if Kubernetes has announced a conformance test of the same behavior.
-	FutureConformance *AnnouncedTest `json:"futureConformance,omitempty"`
+	FutureConformance *provenance.AnnouncedTest `json:"futureConformance,omitempty"`
 	// Basis is what the demand rests on: the strongest basis among its sources. It is not written in the catalogue.
-	Basis Basis `json:"basis,omitempty"`
+	Basis provenance.Basis `json:"basis,omitempty"`
 	// Profile is what a candidate claims that is judged by the requirement. It is not written in the catalogue, see Catalogue.Profiles.
 	Profile Profile `json:"profile,omitempty"`
 	// AlsoIn is a profile that covers the requirement although Profile is none of its parts. It is not written in the catalogue.
@@ -185,25 +146,5 @@ type Requirement struct {
 	Notes string `json:"notes,omitempty"`
 	// Deviations are known differences of real implementations. They are those of the published lists
 	// (fixtures/expectations), and those of its own entry, which make no check fail.
-	Deviations []Deviation `json:"deviations,omitempty"`
-}
-
-// AnnouncedTest is an entry of test/conformance/testdata/future-conformance.yaml in Kubernetes.
-type AnnouncedTest struct {
-	// Test is its testname, and Release the first release of Kubernetes that is to require it.
-	Test    string `json:"test"`
-	Release string `json:"release"`
-}
-
-// Document is one of the documents that the specification is compiled from.
-type Document struct {
-	ID    string `json:"id"`
-	Title string `json:"title"`
-	URL   string `json:"url"`
-	// Basis is what a demand rests on that has this source.
-	Basis Basis `json:"basis"`
-	// Draft is set if Kubernetes has not adopted the document. No MUST may cite it.
-	Draft bool `json:"draft,omitempty"`
-	// AsOf is the release of Kubernetes, or the date or version of the document, that it was read at.
-	AsOf string `json:"asOf"`
+	Deviations []deviation.Deviation `json:"deviations,omitempty"`
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/result"
@@ -378,7 +379,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	edited("skipped", func(r *report.Report) { r.Selection.Skip = []string{"proxy-*"} })
 	edited("claims one suite", func(r *report.Report) { r.Selection.ClaimedSuites = []string{"allocation"} })
 	edited("one suite", func(r *report.Report) { r.Selection.Suites = []string{"allocation"} })
-	edited("one shard", func(r *report.Report) { r.Selection.Shard = &report.Shard{Shard: candidate.Shard{Index: 1, Of: 2}} })
+	edited("one shard", func(r *report.Report) { r.Selection.Shard = &report.Shard{Shard: environment.Shard{Index: 1, Of: 2}} })
 	edited("shortened", func(r *report.Report) { r.Selection.MaxWaitSeconds = 3 })
 	edited("other expectations", func(r *report.Report) { r.Selection.Expectations = "mine.yaml" })
 	edited("nothing selected", func(r *report.Report) { r.Selection = nil })

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/internal/catalogue/checkid"
-	"github.com/service-conformance/conformance/internal/run/runner"
-
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
@@ -207,8 +207,8 @@ func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 	}
 }
 
-var deviationClassMessageKeys = map[spec.DeviationClass]string{
-	spec.DeviationBug: "deviation-bug", spec.DeviationIntended: "deviation-intended", spec.DeviationUndocumented: "deviation-undocumented",
+var deviationClassMessageKeys = map[deviation.Class]string{
+	deviation.Bug: "deviation-bug", deviation.Intended: "deviation-intended", deviation.Undocumented: "deviation-undocumented",
 }
 
 // labelWidth is the width of the label column, in terminal cells.

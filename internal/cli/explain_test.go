@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/words"
 )
@@ -99,8 +100,8 @@ func TestExplainGivesTheReasonForALevel(t *testing.T) {
 		ID: "api-example", Sources: []string{"service-v1#spec.type", "service-v1#spec.ports"},
 		PromisedBy: "service-v1#spec.ports", InferredFrom: "It follows.", LevelReason: "No page says more.",
 	}
-	for _, class := range spec.DeviationClasses {
-		r.Deviations = append(r.Deviations, spec.Deviation{Implementation: "kubernetes", Class: class})
+	for _, class := range deviation.Classes {
+		r.Deviations = append(r.Deviations, deviation.Deviation{Implementation: "kubernetes", Class: class})
 	}
 	var out strings.Builder
 	explainRequirement(&out, r, "en")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/run/schedule"
@@ -91,7 +92,7 @@ func countRunnableChecks(p *pipeline.Plan, units []schedule.Unit) (n int) {
 
 // predictedDescription describes a cluster that does not exist yet. It lacks VirtualClock, PodObjects, SCTP, and the capabilities that its options rule out.
 func predictedDescription(c *kindcluster.Options) candidate.Description {
-	mode, proxy := kubeproxy.ModeCapability(cmp.Or(c.ProxyMode, candidate.DefaultProxyMode)), c.ProxyMode != kindcluster.NoProxy
+	mode, proxy := kubeproxy.ModeCapability(cmp.Or(c.ProxyMode, environment.DefaultProxyMode)), c.ProxyMode != kindcluster.NoProxy
 	lacks := map[spec.Capability]bool{
 		spec.VirtualClock: true, spec.PodObjects: true, spec.SCTP: true,
 		spec.IPTablesMode: true, spec.NFTablesMode: true, spec.IPVS: true,

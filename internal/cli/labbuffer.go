@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 )
@@ -14,7 +14,7 @@ import (
 // warnIfSendBufferSmall warns if this machine limits the size of kube-proxy's nftables transactions. nft sends a transaction as one netlink
 // message, and only the machine's root user can force a buffer that is large enough.
 func warnIfSendBufferSmall(proxy dataplane.ProxyOptions) {
-	if proxy.Mode != candidate.NFTables || os.Geteuid() == 0 {
+	if proxy.Mode != environment.NFTables || os.Geteuid() == 0 {
 		return
 	}
 	text, _ := os.ReadFile("/proc/sys/net/core/wmem_default") // if a container hides this file, no warning is printed

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
@@ -92,7 +92,7 @@ func validateProxy(o *dataplane.ProxyOptions) error {
 	if err := o.CheckPodInterfaces(); err != nil {
 		return usage("--pod-interface-prefix: %w", err)
 	}
-	if err := candidate.CheckProxyMode(o.Mode); err != nil {
+	if err := environment.CheckProxyMode(o.Mode); err != nil {
 		return usage("%w", err)
 	}
 	return readProxyConfiguration(o)

@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
@@ -186,7 +186,7 @@ func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) er
 	return err
 }
 
-func itemsOfShard[T any](all []T, s candidate.Shard) (part []T) {
+func itemsOfShard[T any](all []T, s environment.Shard) (part []T) {
 	for i := s.Index - 1; i < len(all); i += s.Of {
 		part = append(part, all[i])
 	}
@@ -204,7 +204,7 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool
 	case f.shard != "" && (!fullTest || f.quick && !f.findFaultPerCheck || f.scorecardFile != ""):
 		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking and --declaration")
 	case f.shard != "":
-		var s candidate.Shard
+		var s environment.Shard
 		if _, err := fmt.Sscanf(f.shard+"\n", "%d/%d\n", &s.Index, &s.Of); err != nil || s.Index < 1 || s.Index > s.Of {
 			return usage("--shard %q: use the form 1/8", f.shard)
 		}

@@ -5,14 +5,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // completionIndexEnvVar is the environment variable with the zero-based index of a pod in an Indexed Job.
 const completionIndexEnvVar = "JOB_COMPLETION_INDEX"
 
 // parseShard parses text, the value of --shard. index is the value of $JOB_COMPLETION_INDEX.
-func parseShard(text, index string) (s candidate.Shard, err error) {
+func parseShard(text, index string) (s environment.Shard, err error) {
 	first, of, _ := strings.Cut(text, "/")
 	if s.Of, err = strconv.Atoi(of); err != nil || s.Of < 1 {
 		return s, fmt.Errorf("expected NUMBER/TOTAL, such as 1/3, or index/3 in an Indexed Job")

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -61,7 +61,7 @@ func TestShardsOfASelectionAreItsParts(t *testing.T) {
 		whole, left := plannedRuns(s)
 		together := map[string]int{}
 		for i := 1; i <= 3; i++ {
-			s.Shard = candidate.Shard{Index: i, Of: 3}
+			s.Shard = environment.Shard{Index: i, Of: 3}
 			part, others := plannedRuns(s)
 			if !slices.Equal(left, others) {
 				t.Errorf("%s: shard %s leaves out %v, the whole run %v", name, s.Shard, others, left)
@@ -81,7 +81,7 @@ func TestShardsOfASelectionAreItsParts(t *testing.T) {
 
 // The shard of a check must not depend on the Service CIDRs that a process tests, because each kind cluster has different CIDRs.
 func TestClustersOfARunDivideAlike(t *testing.T) {
-	s := runner.Selection{Focus: []string{"alloc-*"}, Shard: candidate.Shard{Index: 2, Of: 3}}
+	s := runner.Selection{Focus: []string{"alloc-*"}, Shard: environment.Shard{Index: 2, Of: 3}}
 	want, _ := plannedRuns(s)
 	for _, cidr := range []string{"10.96.0.0/24", "10.96.0.0/16", "fd00:10:96::/112"} {
 		s.ServiceCIDRs = []string{cidr}

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/observe"
@@ -23,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/util/buildversion"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 	"github.com/service-conformance/conformance/internal/util/redact"
 )
@@ -98,8 +100,8 @@ func (t *clusterTier) validate(f *runFlags) error {
 	return nil
 }
 
-func (t *clusterTier) serviceCIDRPool() (candidate.ServiceCIDRPool, error) {
-	pool, err := candidate.ParseServiceCIDRPool(t.cidrPool)
+func (t *clusterTier) serviceCIDRPool() (environment.ServiceCIDRPool, error) {
+	pool, err := environment.ParseServiceCIDRPool(t.cidrPool)
 	if err != nil {
 		return pool, usage("--service-cidr-pool: %w", err)
 	}
@@ -190,7 +192,7 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	if binary := what.EmulatedBy(); binary != "" {
 		server.Detail += ", emulated by " + binary + "; the checks test the emulated version"
 	}
-	if warning := spec.VersionWarning(what.Version); warning != "" {
+	if warning := kubeversion.Warning(what.Version); warning != "" {
 		server.Severity, server.Detail = preflight.Warning, warning
 	}
 	return append([]preflight.Finding{server, selectedChecksFinding(p, &what)}, findings...), nil

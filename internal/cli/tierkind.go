@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
@@ -66,7 +66,7 @@ func (t *kindTier) validate(f *runFlags) error {
 	case len(t.clusterFiles) > 0 && f.proxyMode != "":
 		return usage("--proxy-mode: with --kind-cluster, set proxyMode in the file")
 	}
-	if err := candidate.CheckProxyMode(f.proxyMode); err != nil {
+	if err := environment.CheckProxyMode(f.proxyMode); err != nil {
 		return usage("%w", err)
 	}
 	if err := f.validateProxyDaemonSet(); err != nil {

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // ExternalAddresses allocates the addresses that DataPlane.ExternalAddresses returns, in every environment. They come from the ranges for
 // benchmarks and documentation (RFC 2544, RFC 3849), so no real host has them. The zero value is ready, and safe for concurrent use.
 type ExternalAddresses struct {
-	shard     candidate.Shard
+	shard     environment.Shard
 	nextIndex atomic.Uint32
 }
 
@@ -21,7 +21,7 @@ const externalPoolSize = 60000
 
 // Among restricts allocation to the part of the address pool that belongs to shard s. Allocation starts at a random address,
 // because other runs may be using the same cluster. Call it before the first Take.
-func (e *ExternalAddresses) Among(s candidate.Shard) {
+func (e *ExternalAddresses) Among(s environment.Shard) {
 	e.shard = s
 	_, size := s.Share(externalPoolSize)
 	e.nextIndex.Store(rand.Uint32N(uint32(size)))

@@ -6,7 +6,7 @@ import (
 
 	networkingv1 "k8s.io/api/networking/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // IPAddressStore is what a ControlPlane implements that can create IPAddress objects without requests.
@@ -31,5 +31,5 @@ type NamespaceLender interface {
 // Accountable is a Candidate that can list what a run has left behind, in the cluster and on this machine.
 type Accountable interface {
 	// CloseAndAccount closes the candidate, and lists what the run left behind. The parameter run is the RunLabel value of its namespaces.
-	CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error)
+	CloseAndAccount(ctx context.Context, run string) (environment.Residue, error)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -186,7 +187,7 @@ func (st *Stage) monitorUnrelatedTraffic(ctx context.Context) {
 	}
 	st.unrelatedTraffic = &unrelatedTrafficMonitor{net: st.net, testsSourcePortReuse: st.probesAllUnrelatedTraffic}
 	st.unrelatedTraffic.addDirectPodProbes(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
-	if !st.probesAllUnrelatedTraffic || st.hasRestriction(candidate.NoHostNetwork) {
+	if !st.probesAllUnrelatedTraffic || st.hasRestriction(environment.NoHostNetwork) {
 		return
 	}
 	program, port := kit.HostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)

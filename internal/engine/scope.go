@@ -3,9 +3,9 @@ package engine
 import (
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
@@ -18,7 +18,7 @@ type scope struct {
 	// that profile. A failure of a core requirement is then reported under subjectRequirement.
 	subjectRequirement   spec.ID
 	supportByRequirement map[spec.ID]bool
-	restriction          candidate.Restriction // the last cluster restriction that caused a case to be skipped
+	restriction          environment.Restriction // the last cluster restriction that caused a case to be skipped
 }
 
 // twoNodeRequirements are the requirements that need at least two nodes to be tested.
@@ -31,7 +31,7 @@ var twoNodeRequirements = []spec.ID{
 func (sc *scope) supports(ids ...spec.ID) bool {
 	for _, id := range ids {
 		if id == coverage.HostBackends {
-			if !sc.net.Has(spec.TwoNodes) || sc.hasRestriction(candidate.NoHostNetwork) {
+			if !sc.net.Has(spec.TwoNodes) || sc.hasRestriction(environment.NoHostNetwork) {
 				return false
 			}
 			continue
@@ -58,7 +58,7 @@ func (sc *scope) supports(ids ...spec.ID) bool {
 }
 
 // hasRestriction reports whether the cluster has restriction r, such as no host-network pods. If so, r is saved to explain a check that tests nothing.
-func (sc *scope) hasRestriction(r candidate.Restriction) bool {
+func (sc *scope) hasRestriction(r environment.Restriction) bool {
 	if !check.Restricted(r) {
 		return false
 	}
@@ -78,7 +78,7 @@ func (sc *scope) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	if p.From == scenario.FromOutside && p.To != scenario.ToNodePort && p.To != scenario.ToHealth && !sc.net.Has(spec.RoutedClient) {
 		return false
 	}
-	if p.To == scenario.ToIngress && sc.env.AwaitIngress == nil && sc.hasRestriction(candidate.OverwrittenStatus) || p.From == scenario.FromHost && sc.hasRestriction(candidate.NoHostNetwork) {
+	if p.To == scenario.ToIngress && sc.env.AwaitIngress == nil && sc.hasRestriction(environment.OverwrittenStatus) || p.From == scenario.FromHost && sc.hasRestriction(environment.NoHostNetwork) {
 		return false
 	}
 	return sc.supports(out.Requirements()...) && (!p.From.External() || sc.hasExternalClient(p.From))

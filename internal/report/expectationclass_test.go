@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -14,7 +15,7 @@ func TestClassOfAnExpectationIsOptionalAndValidated(t *testing.T) {
 	parse := func(class string) (Expectations, error) {
 		return ParseExpectations("f.yaml", []byte("deviations: [{requirement: alloc-unique, reason: r, class: '"+class+"'}]"))
 	}
-	for _, class := range append([]spec.DeviationClass{""}, spec.DeviationClasses...) {
+	for _, class := range append([]deviation.Class{""}, deviation.Classes...) {
 		if list, err := parse(string(class)); err != nil || list.Deviations[0].Class != class {
 			t.Errorf("class %q was read as %+v: %v", class, list, err)
 		}

@@ -9,10 +9,12 @@ import (
 
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -155,10 +157,10 @@ func (e *fileEntry) problems() (problems []error) {
 		}
 	}
 	bad(e.Reason == "", "a reason is required")
-	bad(e.Class != "" && !slices.Contains(spec.DeviationClasses, e.Class), "unknown class %q; use one of %v, or omit it", e.Class, spec.DeviationClasses)
-	_, err := spec.ParseVersions(e.Versions)
+	bad(e.Class != "" && !slices.Contains(deviation.Classes, e.Class), "unknown class %q; use one of %v, or omit it", e.Class, deviation.Classes)
+	_, err := kubeversion.ParseConstraint(e.Versions)
 	bad(err != nil, "versions %q: %w", e.Versions, err)
-	err = candidate.CheckProxyMode(e.ProxyMode)
+	err = environment.CheckProxyMode(e.ProxyMode)
 	bad(err != nil, "%w", err)
 	_, err = time.Parse(time.DateOnly, e.Expires)
 	bad(err != nil && e.Expires != "", "expires %q is not a date like 2027-01-31", e.Expires)

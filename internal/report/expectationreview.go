@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
 // This file applies the known deviations to the results of a whole run, and reports those that are out of date.
@@ -174,7 +175,7 @@ func (r *Report) noteOtherSymptoms(deviations []*Expectation) {
 // noteFailuresOfSkippedRequirements explains a failure of a requirement that the user asked to skip.
 func (r *Report) noteFailuresOfSkippedRequirements() {
 	for _, f := range r.failures() {
-		if r.Selection != nil && f.knownDeviation() == nil && slices.ContainsFunc(r.Selection.Skip, func(glob string) bool { return spec.Glob(glob)(string(f.Requirement)) }) {
+		if r.Selection != nil && f.knownDeviation() == nil && slices.ContainsFunc(r.Selection.Skip, func(pattern string) bool { return glob.Compile(pattern)(string(f.Requirement)) }) {
 			r.noteExpectation("--skip leaves out checks, and another check found a skipped requirement broken; " +
 				"to accept a known bug, pass the output of `conformance report baseline` to --expectations")
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -38,7 +39,7 @@ func TestExpectationReview(t *testing.T) {
 			run := Run{Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}, Started: time.Now(), Expectations: tc.list}
 			results := []result.Result{resultOf(id, "a", tc.verdict)}
 			whole := Build(run, results)
-			run.Selection = &Selection{Shard: &Shard{Shard: candidate.Shard{Index: 1, Of: 1}, Checks: 1}}
+			run.Selection = &Selection{Shard: &Shard{Shard: environment.Shard{Index: 1, Of: 1}, Checks: 1}}
 			merged, err := MergeShards([]ShardReport{{Report: Build(run, results)}})
 			if err != nil {
 				t.Fatal(err)

@@ -12,8 +12,10 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // Expectation is a known failure of an implementation. It needs a reason.
@@ -34,7 +36,7 @@ type Expectation struct {
 	// Intermittent is a deviation that shows in some runs only, such as one that hangs on the order of two events. To pass is no error then.
 	Intermittent bool `json:"intermittent,omitempty"`
 	// Class says why the implementation deviates. It is optional, and does not affect verdicts.
-	Class spec.DeviationClass `json:"class,omitempty"`
+	Class deviation.Class `json:"class,omitempty"`
 	// Reason says what the implementation does instead, and why.
 	Reason string `json:"reason"`
 	// Source is the place of the cause in the implementation's source.
@@ -167,7 +169,7 @@ func CheckPublished() error {
 			if !x.Typed() {
 				problems = append(problems, fmt.Errorf("%s: %s needs the field observed, or it would cover any failure", name, x.Requirement))
 			}
-			defect := x.Class != spec.DeviationIntended && x.Class != spec.DeviationUndocumented
+			defect := x.Class != deviation.Intended && x.Class != deviation.Undocumented
 			if open := defect && !strings.Contains(x.Versions, "<"); open != (x.WaitsFor != "") {
 				problems = append(problems, fmt.Errorf("%s: %s: waitsFor must be set if and only if the deviation is a bug that affects the latest version", name, x.Requirement))
 			}
@@ -191,7 +193,7 @@ func (x *Expectation) excludes(c *candidate.Description) string {
 	}
 	// An emulated version has the feature gates of its number, and the bugs of its binary.
 	emulated := version == c.Version && c.EmulatedBy() != ""
-	if admits, err := spec.ParseVersions(x.Versions); err != nil || !admits(version) && (!emulated || !admits(c.EmulatedBy())) {
+	if admits, err := kubeversion.ParseConstraint(x.Versions); err != nil || !admits(version) && (!emulated || !admits(c.EmulatedBy())) {
 		return fmt.Sprintf("versions %q does not include %q", x.Versions, version)
 	}
 	if x.ProxyMode != "" && x.ProxyMode != c.ProxyMode && !x.Universal {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/model/bands"
 	"github.com/service-conformance/conformance/internal/report/nodenames"
@@ -25,7 +26,7 @@ import (
 type failureView struct {
 	// Requirement is the violated requirement, and Source is its documentation. If the catalogue lacks the requirement, only Requirement.ID is set.
 	Requirement spec.Requirement
-	Source      spec.Reference
+	Source      provenance.Reference
 	// Check is the simplest check that failed the requirement.
 	Check *CheckVerdict
 	// Facts are shown before the Table, and Findings after it. Only a traffic failure has a Table.

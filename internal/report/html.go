@@ -12,6 +12,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
@@ -103,8 +105,8 @@ type requirementView struct {
 	Suite      string
 	Feature    string
 	Notes      string
-	Sources    []spec.Reference
-	Deviations []spec.Deviation
+	Sources    []provenance.Reference
+	Deviations []deviation.Deviation
 	Bugs       []realbugs.RealBug
 	MoreBugs   int // the number of bugs omitted from Bugs; `conformance explain` and the website list them
 	Checks     []checkView

@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -76,7 +77,7 @@ func worseResult(a, b result.Result) result.Result {
 }
 
 // mergeResidue combines the objects that two parts left behind. It returns nil if neither part looked for any.
-func mergeResidue(a, b *candidate.Residue) *candidate.Residue {
+func mergeResidue(a, b *environment.Residue) *environment.Residue {
 	if a == nil || b == nil {
 		return cmp.Or(a, b)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
 // This file has all that is known of earlier formats, of reports and of expectations files.
@@ -60,7 +61,7 @@ func (x *Expectation) rewordedChecks() (names []string) {
 	if cached, ok := rewordedByPattern.Load(x.Check); ok {
 		return cached.([]string)
 	}
-	matches := spec.Glob(x.Check)
+	matches := glob.Compile(x.Check)
 	for earlier, name := range catalogues.CurrentNames() {
 		if matches(earlier) && !matches(name) {
 			names = append(names, name)

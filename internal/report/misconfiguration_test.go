@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -13,7 +14,7 @@ import (
 
 func TestASettingIsNamedOnlyForTheFailuresThatItExplains(t *testing.T) {
 	const id = spec.ProxyExternalLocalFromCluster
-	run := Run{Candidate: candidate.Description{Misconfigurations: []candidate.Misconfiguration{{Requirement: id, From: "pod", Explanation: "no clusterCIDR"}}}}
+	run := Run{Candidate: candidate.Description{Misconfigurations: []environment.Misconfiguration{{Requirement: id, From: "pod", Explanation: "no clusterCIDR"}}}}
 	pod, node := bug.Facts{From: "pod", Observed: bug.NoAnswer}, bug.Facts{From: "node", Observed: bug.NoAnswer}
 	for name, c := range map[string]struct {
 		id    spec.ID

@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // Partial reports whether something applicable was left out or could not be tested, so that "conformant" would overstate the
@@ -54,7 +55,7 @@ func (r *Report) missingRequirements(catalogue *spec.Catalogue) []spec.ID {
 		if q == nil {
 			return true
 		}
-		admits, err := spec.ParseVersions(q.Versions)
+		admits, err := kubeversion.ParseConstraint(q.Versions)
 		return err != nil || !admits(r.Candidate.Version)
 	})
 }

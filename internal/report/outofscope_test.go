@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -19,7 +20,7 @@ const clusterServiceCIDR = "10.96.0.0/16"
 // plainCluster is a disposable single-stack cluster with two workers.
 func plainCluster(more ...spec.Capability) candidate.Description {
 	return candidate.Description{
-		Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Shared: &candidate.SharedRanges{ServiceCIDRs: clusterServiceCIDR, NodePorts: "30000-32767"},
+		Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Shared: &environment.SharedRanges{ServiceCIDRs: clusterServiceCIDR, NodePorts: "30000-32767"},
 		Capabilities: append([]spec.Capability{spec.SingleStack, spec.ExhaustibleRange, spec.DataPlane}, more...),
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -74,7 +75,7 @@ func TestTerminalOutputRunsNoCommands(t *testing.T) {
 	results[0].Failure = &result.Failure{Message: text, Location: text, Reproduce: []string{text}}
 	r := Build(Run{
 		Submitter: &Submitter{Project: text}, Selection: &Selection{ClaimedSuites: []string{text}},
-		Ended: []EndedProgram{{text, text, text}}, Residue: &candidate.Residue{Left: []string{text}},
+		Ended: []EndedProgram{{text, text, text}}, Residue: &environment.Residue{Left: []string{text}},
 	}, results)
 	var out bytes.Buffer
 	for i := range r.Checks {

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -65,7 +66,7 @@ func TestAReportSaysWhichProxyItTestedAndHowToTestItAgain(t *testing.T) {
 		r := Build(Run{
 			Candidate: candidate.Description{
 				Implementation: "kubernetes", Version: "v1.37.1", Tier: "kind", DataPlane: candidate.Implementation{Name: proxy},
-				Capabilities: []spec.Capability{spec.DataPlane}, Shared: &candidate.SharedRanges{ServiceCIDRs: "10.96.0.0/16"},
+				Capabilities: []spec.Capability{spec.DataPlane}, Shared: &environment.SharedRanges{ServiceCIDRs: "10.96.0.0/16"},
 			},
 			Selection: &Selection{RerunFlags: []string{"--tier", "kind", "--kind-setup", "helm install"}},
 		}, []result.Result{onExtraServer, ignoredLocalPolicyResult("a", "b")})

@@ -13,7 +13,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -75,7 +77,7 @@ type Report struct {
 	// Programs are what the run started beside itself, those that took most processor time first; empty where the tier does not count.
 	Programs []Program `json:"programs,omitempty"`
 	// Residue is what is left of the run; nil where nobody looked, as after an interrupted run and on a cluster that was deleted after it.
-	Residue *candidate.Residue `json:"residue,omitempty"`
+	Residue *environment.Residue `json:"residue,omitempty"`
 	// UnexpectedPasses are expectations whose checks ran and all passed: the list must be corrected.
 	UnexpectedPasses []Expectation `json:"unexpectedPasses,omitempty"`
 	// UnusedExpectations are the user's entries whose cases ran again and passed. They do not affect the verdict.
@@ -168,13 +170,13 @@ func (c Counts) Binding() int { return c.Decided() + c.Blocked + c.Unknown + c.N
 
 // RequirementVerdict is the worst verdict of the checks of one requirement.
 type RequirementVerdict struct {
-	ID             spec.ID        `json:"id"`
-	Level          spec.Level     `json:"level"`
-	Basis          spec.Basis     `json:"basis,omitempty"`
-	Profile        spec.Profile   `json:"profile,omitempty"`
-	Verdict        result.Verdict `json:"verdict"`
-	KnownDeviation bool           `json:"knownDeviation,omitempty"`
-	Checks         int            `json:"checks"`
+	ID             spec.ID          `json:"id"`
+	Level          spec.Level       `json:"level"`
+	Basis          provenance.Basis `json:"basis,omitempty"`
+	Profile        spec.Profile     `json:"profile,omitempty"`
+	Verdict        result.Verdict   `json:"verdict"`
+	KnownDeviation bool             `json:"knownDeviation,omitempty"`
+	Checks         int              `json:"checks"`
 	// NotJudged is how many of the checks could not be decided by this run. The requirement is judged if another one was.
 	NotJudged int `json:"notJudged,omitempty"`
 	// OutOfScope means that it was not tested, and that every check that could test it is out of scope.
@@ -221,7 +223,7 @@ type Run struct {
 	Interrupted  bool
 	Ended        []EndedProgram
 	Programs     []Program
-	Residue      *candidate.Residue
+	Residue      *environment.Residue
 	Expectations Expectations
 	Selection    *Selection
 	Submitter    *Submitter

@@ -12,6 +12,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 )
@@ -23,7 +25,7 @@ func TestReportFollowsItsSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	must := requirement(t, spec.Must)
-	known := Expectation{Requirement: must, Check: "*: x", Versions: ">=1.31", ProxyMode: "ipvs", Class: spec.DeviationBug, Reason: "r", Source: "s", Link: "l", Expires: "2999-01-01"}
+	known := Expectation{Requirement: must, Check: "*: x", Versions: ">=1.31", ProxyMode: "ipvs", Class: deviation.Bug, Reason: "r", Source: "s", Link: "l", Expires: "2999-01-01"}
 	passing := Expectation{Requirement: must, Check: "*: a", Reason: "r"}
 	full := resultOf(must, "a", result.Conformant)
 	full.Suite = "proxy" // so that the report has a time to consistency
@@ -42,7 +44,7 @@ func TestReportFollowsItsSchema(t *testing.T) {
 		Candidate: candidate.Description{
 			Implementation: "kubernetes", Version: "v1.37.1", Tier: "lab", Capabilities: spec.Capabilities,
 			Declarations: map[spec.Declarable]string{spec.NoEndpoints: "reject"},
-			ProxyMode:    "ipvs", BlockedProtocols: []string{"UDP"}, Misconfigurations: []candidate.Misconfiguration{{Requirement: must, From: "pod", Explanation: "e"}},
+			ProxyMode:    "ipvs", BlockedProtocols: []string{"UDP"}, Misconfigurations: []environment.Misconfiguration{{Requirement: must, From: "pod", Explanation: "e"}},
 			LoadBalancer: candidate.LoadBalancerSettings{Class: "example.com/lb", Annotations: map[string]string{"pool": "a"}, SingleAddressPool: map[string]string{"pool": "b"}},
 			Careful:      true, FurtherServiceCIDRs: []string{"10.97.0.0/16"},
 			Components: map[string]string{"etcd": "3.6"}, Faults: []string{"f"},

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
 // The names of the parts of a run, as objections store them. A suite's name or a pattern follows the prefixes.
@@ -39,7 +40,7 @@ func (r *Report) selectedParts(catalogue *spec.Catalogue) (parts []verdict.Part)
 		return p
 	}
 	for _, pattern := range union(s.Focus) {
-		matches, p := spec.Glob(pattern), verdict.Part{Name: focusPartPrefix + checkid.Of(pattern)}
+		matches, p := glob.Compile(pattern), verdict.Part{Name: focusPartPrefix + checkid.Of(pattern)}
 		for i := range catalogue.Requirements {
 			if id := catalogue.Requirements[i].ID; matches(string(id)) {
 				p.Requirements = append(p.Requirements, id)

@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -36,7 +37,7 @@ func TestEachSelectedPartNeedsADecidedResult(t *testing.T) {
 		"a requirement":             {Selection{Focus: []string{"api-*", string(spec.AllocBandOffsetFormula)}}, results{api, band}, "remove it from --focus"},
 		"a check":                   {Selection{Focus: []string{"api-*", band.Check}}, results{api, band}, "--focus alloc-band-offset-formula-1 was not tested"},
 		"a glob with one result":    {Selection{Focus: []string{"a*"}}, results{api, band}, ""},
-		"a shard":                   {Selection{Shard: &Shard{Shard: candidate.Shard{Index: 1, Of: 2}}}, results{api, noTraffic}, ""},
+		"a shard":                   {Selection{Shard: &Shard{Shard: environment.Shard{Index: 1, Of: 2}}}, results{api, noTraffic}, ""},
 	} {
 		r, err := Decode(asJSON(Build(Run{Candidate: candidate.Description{Tier: "cluster"}, Selection: &c.selection}, c.results)))
 		if err != nil {
@@ -53,7 +54,7 @@ func TestEachSelectedPartNeedsADecidedResult(t *testing.T) {
 func TestAMergeInheritsRequireCompleteFromItsShards(t *testing.T) {
 	var shards []ShardReport
 	for i, res := range []result.Result{listedCheck(spec.AllocUnique, verdict.Held), listedCheck(spec.AllocBandOffsetFormula, verdict.LeftOut)} {
-		s := &Selection{Shard: &Shard{Shard: candidate.Shard{Index: i + 1, Of: 2}, Checks: 2}}
+		s := &Selection{Shard: &Shard{Shard: environment.Shard{Index: i + 1, Of: 2}, Checks: 2}}
 		run := Run{Candidate: candidate.Description{Implementation: "kubernetes"}, Selection: s, RequireComplete: true}
 		shards = append(shards, ShardReport{Report: Build(run, []result.Result{res})})
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -61,7 +61,7 @@ type Selection struct {
 
 // Shard identifies one shard of a run.
 type Shard struct {
-	candidate.Shard
+	environment.Shard
 	// Checks is how many checks all shards have together.
 	Checks int `json:"checks"`
 	// Plan is a digest of how clusters and checks were divided. It is set if each shard creates only the clusters that it needs.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // ShardReport is the report of one shard, and where it was read from.
@@ -82,7 +82,9 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 const LogsFolder = "logs"
 
 // LogsOf returns the slash-separated path of a shard's logs in the directory of the merged report.
-func LogsOf(s candidate.Shard) string { return path.Join(LogsFolder, fmt.Sprintf("shard-%d", s.Index)) }
+func LogsOf(s environment.Shard) string {
+	return path.Join(LogsFolder, fmt.Sprintf("shard-%d", s.Index))
+}
 
 // logPath converts the path of a shard's log to its path in the directory of the merged report.
 func (s ShardReport) logPath(log string) string {
@@ -213,7 +215,7 @@ func checkShardsComplete(shards []ShardReport) error {
 		}
 	}
 	if of := shards[0].Selection.Shard.Of; len(shards) < of {
-		missing := candidate.Shard{Index: len(shards) + 1, Of: of}
+		missing := environment.Shard{Index: len(shards) + 1, Of: of}
 		for i, s := range shards {
 			if s.Selection.Shard.Index != i+1 {
 				missing.Index = i + 1

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -26,7 +27,7 @@ func shardsOf(t fatalReporter, run Run, results []result.Result, n int, shardOf 
 		part := run
 		part.Planned = len(mine)
 		selection := *run.Selection
-		selection.Shard = &Shard{Shard: candidate.Shard{Index: i + 1, Of: n}, Checks: len(results)}
+		selection.Shard = &Shard{Shard: environment.Shard{Index: i + 1, Of: n}, Checks: len(results)}
 		selection.Arguments = append(slices.Clone(selection.Arguments), fmt.Sprintf("--shard=%d/%d", i+1, n), "--report-dir", fmt.Sprint("part-", i))
 		part.Selection = &selection
 		data, err := json.Marshal(Build(part, mine))
@@ -171,7 +172,7 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	var shards []ShardReport
 	for i, names := range [][]string{{"fixed", "a"}, {"b"}} {
 		of := run
-		of.Selection = &Selection{Expectations: "published", Shard: &Shard{Shard: candidate.Shard{Index: i + 1, Of: 2}, Checks: 3}}
+		of.Selection = &Selection{Expectations: "published", Shard: &Shard{Shard: environment.Shard{Index: i + 1, Of: 2}, Checks: 3}}
 		shards = append(shards, ShardReport{fmt.Sprint(i), mergeClusters(of, names...)})
 	}
 	merged, err := MergeShards(shards)
@@ -192,7 +193,7 @@ func threeShards(t *testing.T) []ShardReport {
 		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Expectations: Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: none", Reason: "r"}}},
 		Candidate: candidate.Description{
 			Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Capabilities: []spec.Capability{spec.SingleStack},
-			Admission: &candidate.Admission{Refused: map[string]string{"ExternalIPs": "services \"a\" is refused"}},
+			Admission: &environment.Admission{Refused: map[string]string{"ExternalIPs": "services \"a\" is refused"}},
 		},
 		Selection: &Selection{Expectations: "published", Claimed: 9},
 	}
@@ -220,7 +221,7 @@ func TestShardsThatDoNotFitAreRefused(t *testing.T) {
 		"version":      {func(s []ShardReport) []ShardReport { s[1].Candidate.Version = "v1.36.0"; return s }, `candidate.version is "v1.37.1" in the first and "v1.36.0" in the second`},
 		"capability":   {func(s []ShardReport) []ShardReport { s[1].Candidate.Capabilities = nil; return s }, `candidate.capabilities is ["single-stack"] in the first and nothing in the second`},
 		"refusal": {func(s []ShardReport) []ShardReport {
-			s[1].Candidate.Admission = &candidate.Admission{}
+			s[1].Candidate.Admission = &environment.Admission{}
 			return s
 		}, `candidate.admission is {"refused":{"ExternalIPs":""}} in the first and {} in the second`},
 		"flags":     {func(s []ShardReport) []ShardReport { s[1].Selection.Focus = []string{"alloc-*"}; return s }, `selection.focus is nothing in the first and ["alloc-*"] in the second`},
@@ -243,7 +244,7 @@ func TestShardsThatDoNotFitAreRefused(t *testing.T) {
 
 func TestWhatDiffersFromPlaceToPlaceKeepsNoShardsApart(t *testing.T) {
 	s := threeShards(t)
-	s[1].Candidate.Surroundings = []candidate.Surrounding{{Clients: "pods", Says: "silence"}}
+	s[1].Candidate.Surroundings = []environment.Surrounding{{Clients: "pods", Says: "silence"}}
 	s[1].Candidate.Admission.Refused["ExternalIPs"] = "services \"b\" is refused"
 	s[1].Selection.Arguments = []string{"run", "--kubeconfig", "elsewhere"}
 	s[1].Started, s[2].Seconds = time.Unix(0, 0), 9

@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -23,7 +24,7 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 	kubeProxy := func(mode string) candidate.Description {
 		return candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", DataPlane: candidate.Implementation{Name: "kube-proxy", Version: "v1.37.1"}, ProxyMode: mode}
 	}
-	upstream, ipvs := kubeProxy(candidate.DefaultProxyMode), kubeProxy(candidate.IPVS)
+	upstream, ipvs := kubeProxy(environment.DefaultProxyMode), kubeProxy(environment.IPVS)
 	other := candidate.Description{Implementation: "my-distribution", Version: "v1.37.1", DataPlane: candidate.Implementation{Name: "my-proxy", Version: "0.1.0"}}
 	excused := func(list func(*candidate.Description) (Expectations, error), what candidate.Description) func(result.Result) bool {
 		expectations, err := list(&what)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -274,7 +275,7 @@ func deviationKind(x *Expectation) int {
 	if x.Own {
 		return 0
 	}
-	if i := slices.Index([]spec.DeviationClass{spec.DeviationBug, spec.DeviationIntended, spec.DeviationUndocumented}, x.Class); i >= 0 {
+	if i := slices.Index([]deviation.Class{deviation.Bug, deviation.Intended, deviation.Undocumented}, x.Class); i >= 0 {
 		return 1 + i
 	}
 	return len(deviationKindKeys) - 1

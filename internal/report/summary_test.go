@@ -6,18 +6,20 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
 func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	known := Expectations{Deviations: []Expectation{
-		{Requirement: spec.AllocUpdateFreesOwn, Class: spec.DeviationBug, Universal: true},
-		{Requirement: spec.APIStatusConditionFields, Class: spec.DeviationIntended, Universal: true},
-		{Requirement: spec.ProxyAffinityTimeout, Class: spec.DeviationBug, ProxyMode: "ipvs"},
+		{Requirement: spec.AllocUpdateFreesOwn, Class: deviation.Bug, Universal: true},
+		{Requirement: spec.APIStatusConditionFields, Class: deviation.Intended, Universal: true},
+		{Requirement: spec.ProxyAffinityTimeout, Class: deviation.Bug, ProxyMode: "ipvs"},
 	}}
 	results := []result.Result{
 		resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.AllocUpperBandFirst, "a", result.Conformant),
@@ -96,7 +98,7 @@ func TestEveryBehaviorNamesRequirements(t *testing.T) {
 			}
 		}
 		for _, pattern := range b.Requirements {
-			matches := spec.Glob(pattern)
+			matches := glob.Compile(pattern)
 			if !slices.ContainsFunc(spec.Default().Requirements, func(q spec.Requirement) bool { return matches(string(q.ID)) }) {
 				t.Errorf("%s: %s matches no requirement", b.Name, pattern)
 			}

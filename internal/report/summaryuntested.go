@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -66,7 +66,7 @@ func (r *Report) untestedItems() (items []summaryItem) {
 
 // admissionRestrictionItems returns a summary item that lists what the cluster's admission control forbids, or nil.
 func (r *Report) admissionRestrictionItems() []summaryItem {
-	a := cmp.Or(r.Candidate.Admission, &candidate.Admission{})
+	a := cmp.Or(r.Candidate.Admission, &environment.Admission{})
 	all := slices.Sorted(maps.Keys(a.Refused))
 	for _, x := range slices.Sorted(maps.Keys(a.Restrictions)) {
 		all = append(all, cmp.Or(x.Cases(), string(x)))

@@ -15,11 +15,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -313,7 +313,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocServiceCIDRValidation, "requires spec.cidrs of a ServiceCIDR to be one canonical CIDR or one of each IP family",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			check.NeedUnrestricted(candidate.NoServiceCIDRs)
+			check.NeedUnrestricted(environment.NoServiceCIDRs)
 			valid := [][]string{{"10.97.0.0/24"}, {"fd00::/112"}, {"10.97.0.0/24", "fd00::/112"}}
 			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // the ranges set aside for tests; an admission policy may reject other CIDRs
 				valid = [][]string{{pool[0].String()}}

@@ -13,10 +13,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // dnsService returns the example DNS Service of the Kubernetes page "Service ClusterIP allocation". It requests the CIDR's tenth address.
@@ -36,7 +36,7 @@ func tenthAddress(cp *check.ControlPlane) string {
 func skipUnlessTenthAddressFree(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	if owner := tenthAddressOwner(ctx, cp); owner != "" {
-		check.NeedUnrestricted(candidate.ManagedDNS)
+		check.NeedUnrestricted(environment.ManagedDNS)
 		check.LeaveUnjudged(check.ByFreeRange, "Service %s uses %s", owner, tenthAddress(cp))
 	}
 }

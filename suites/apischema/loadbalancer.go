@@ -9,10 +9,10 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/writeplan"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 	})
 
 	check.It(spec.APILoadBalancerClassMeaning, "leaves loadBalancerClass unset by default", func(ctx context.Context, cp *check.ControlPlane) {
-		check.NeedUnrestricted(candidate.DefaultClass)
+		check.NeedUnrestricted(environment.DefaultClass)
 		a := cp.Create(ctx, check.Service("unclassified", check.OfType(corev1.ServiceTypeLoadBalancer)), check.DryRun())
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(BeNil())
@@ -148,7 +148,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 
 	check.It(spec.APILoadBalancerClassSyntax, "rejects a loadBalancerClass that does not have the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, class := range []string{"", "a b", "/x", "a/", "a/b/c", "Upper.com/x", "-a", strings.Repeat("a", 64)} {
-			if class == "" && check.Restricted(candidate.DefaultClass) {
+			if class == "" && check.Restricted(environment.DefaultClass) {
 				continue
 			}
 			a := cp.Create(ctx, check.Service(cp.Name("class"), asLoadBalancer(), withBalancerClass(class)))
@@ -173,7 +173,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 	})
 
 	check.It(spec.APILoadBalancerClassWhenSet, "rejects adding loadBalancerClass to an existing LoadBalancer Service", check.LoadBalancers(1), func(ctx context.Context, cp *check.ControlPlane) {
-		check.NeedUnrestricted(candidate.DefaultClass)
+		check.NeedUnrestricted(environment.DefaultClass)
 		svc := cp.Arrange(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer)))
 		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+unimplementedLBClass+`"}}`)
 		Expect(a).To(check.BeInvalid(loadBalancerClassPath))
@@ -184,7 +184,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		svc := cp.Arrange(ctx, check.Service("balanced", asLoadBalancer()))
 		for _, class := range []string{`"service-conformance.example/other"`, `null`} {
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":`+class+`}}`)
-			if class == `null` && a.Accepted() && a.Service.Spec.LoadBalancerClass != nil && check.Restricted(candidate.DefaultClass) {
+			if class == `null` && a.Accepted() && a.Service.Spec.LoadBalancerClass != nil && check.Restricted(environment.DefaultClass) {
 				continue // admission control has set the default class again
 			}
 			Expect(a).To(check.BeInvalid(loadBalancerClassPath), "changing loadBalancerClass to %s", class)

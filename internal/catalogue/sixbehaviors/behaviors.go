@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
 // Behavior is a named group of requirements, such as those on session affinity, for which the summary of a run shows a single result.
@@ -28,14 +29,14 @@ type Behavior struct {
 
 // FailedByRefusal reports whether the behavior fails when the checks of requirement id see a valid request rejected.
 func (b *Behavior) FailedByRefusal(id spec.ID) bool {
-	return slices.ContainsFunc(b.FailedByRefusalOf, func(glob string) bool { return spec.Glob(glob)(string(id)) })
+	return slices.ContainsFunc(b.FailedByRefusalOf, func(pattern string) bool { return glob.Compile(pattern)(string(id)) })
 }
 
 // Includes reports whether a requirement counts toward the behavior.
 func (b *Behavior) Includes(id spec.ID) bool {
-	matches := func(glob string) bool {
-		prefix, _, _ := strings.Cut(glob, "*")
-		return strings.HasPrefix(string(id), prefix) && spec.Glob(glob)(string(id))
+	matches := func(pattern string) bool {
+		prefix, _, _ := strings.Cut(pattern, "*")
+		return strings.HasPrefix(string(id), prefix) && glob.Compile(pattern)(string(id))
 	}
 	return slices.Contains(b.DefinedBy, id) || slices.ContainsFunc(b.Requirements, matches) && !slices.ContainsFunc(b.Except, matches)
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // Inapplicable says why the check does not apply to the implementation. The reason is empty if it does.
 func (s *Setup) Inapplicable(what *candidate.Description, d *Declaration) (_ verdict.Reason, text string) {
 	for _, v := range d.Versions {
-		admits, err := spec.ParseVersions(v)
+		admits, err := kubeversion.ParseConstraint(v)
 		if err == nil && !admits(what.Version) {
 			return verdict.OtherVersion, fmt.Sprintf("applies to Kubernetes %s, not to %s", v, what.Version)
 		}
@@ -99,12 +100,12 @@ const VersionUnknown, ByKnownVersion = "it depends on the Kubernetes version, wh
 
 // needsUnknownVersion reports whether the check applies only to some Kubernetes versions, and the cluster's version is unknown.
 func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
-	return slices.ContainsFunc(d.Versions, func(v string) bool { return v != "" }) && spec.UnreadableVersion(what.Version)
+	return slices.ContainsFunc(d.Versions, func(v string) bool { return v != "" }) && kubeversion.Unreadable(what.Version)
 }
 
 func HasVersion(what *candidate.Description, constraint string) bool {
-	admits, err := spec.ParseVersions(constraint)
-	return constraint == "" || err == nil && !spec.UnreadableVersion(what.Version) && admits(what.Version)
+	admits, err := kubeversion.ParseConstraint(constraint)
+	return constraint == "" || err == nil && !kubeversion.Unreadable(what.Version) && admits(what.Version)
 }
 
 // The kinds of traffic that cannot be tested in some environments, each with its reason.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -27,7 +27,7 @@ func (s *Setup) claims(feature string) bool { return s.Claim().Allows(feature, s
 func Usable(feature string) bool { return RefusedFeature(feature) == "" && Active.claims(feature) }
 
 // Admission returns the known effects of the cluster's admission control, or nil if it has none.
-func Admission() *candidate.Admission { return Active.Admission }
+func Admission() *environment.Admission { return Active.Admission }
 
 // RefusedFeature returns the message with which admission control rejects a feature, or "" if it is allowed.
 func RefusedFeature(feature string) string {

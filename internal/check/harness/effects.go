@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -39,10 +40,10 @@ func (d *Declaration) Effects(what *candidate.Description, serviceCIDR string) (
 	if d.Exclusive && what.Shared.Meant(serviceCIDR, d.NodePorts) {
 		add(d.NodePorts != "", "it may exhaust the node ports %s, so that no other Service gets one", d.NodePorts)
 		add(d.NodePorts == "" && (what.Has(spec.SmallServiceCIDR) || d.FixedRange && d.Slow), "it may fill the Service CIDR %s, so that no other Service gets a cluster IP", what.Shared.ServiceCIDRs)
-		add(d.NodePorts == "" && what.Has(spec.ManageServiceCIDRs) && !what.Admission.Restricts(candidate.NoServiceCIDRs), "it may add temporary ServiceCIDRs and IPAddresses (see --service-cidr-pool)")
+		add(d.NodePorts == "" && what.Has(spec.ManageServiceCIDRs) && !what.Admission.Restricts(environment.NoServiceCIDRs), "it may add temporary ServiceCIDRs and IPAddresses (see --service-cidr-pool)")
 		add(slices.Contains(d.Requirements, spec.AllocServiceCIDRDefaultEdited), "it tries to edit the default ServiceCIDR")
 		add(slices.Contains(d.Requirements, spec.AllocNoRangeNoAddress), "it deletes the default ServiceCIDR")
-		add(!d.IsExclusiveAndKeepsDNS(serviceCIDR) && !what.Admission.Restricts(candidate.ManagedDNS), "it deletes the DNS Service and restores it; pods cannot resolve names meanwhile")
+		add(!d.IsExclusiveAndKeepsDNS(serviceCIDR) && !what.Admission.Restricts(environment.ManagedDNS), "it deletes the DNS Service and restores it; pods cannot resolve names meanwhile")
 	}
 	return all
 }
@@ -62,7 +63,7 @@ func InUse(what *candidate.Description) bool { return what.Careful && !what.Disp
 
 // Guarded reports whether writes that could provision a real load balancer must be blocked on this cluster.
 func Guarded(what *candidate.Description) bool {
-	return InUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(candidate.DefaultClass))
+	return InUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(environment.DefaultClass))
 }
 
 // ByDisposable is the advice on how to run a check that could affect other workloads.

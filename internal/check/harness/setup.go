@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -74,10 +75,10 @@ type Setup struct {
 	Requests int
 	// Beside is set where other shards of the run may be at work on the same candidate. Numbers that checks name are
 	// then divided among the shards.
-	Beside candidate.Shard
+	Beside environment.Shard
 
-	Admission *candidate.Admission // of the candidate
-	Unserved  []string             // see candidate.Description.Unserved
+	Admission *environment.Admission // of the candidate
+	Unserved  []string               // see candidate.Description.Unserved
 	learned   *Memory
 }
 

@@ -19,8 +19,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -44,7 +44,7 @@ type ForeignMetadata struct {
 	StuckDeletionMessage atomic.Pointer[string]
 }
 
-func NewForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace string) bool) *ForeignMetadata {
+func NewForeignMetadata(a *environment.Admission, ownsNamespace func(namespace string) bool) *ForeignMetadata {
 	f := &ForeignMetadata{
 		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, isAddedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{testobjects.BalancerCleanup: true},
 		HealthCheckPorts: map[types.NamespacedName]healthCheckPortState{}, versions: map[types.UID][]seenVersion{}, releaseTimes: map[string]time.Time{},

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -31,7 +31,7 @@ func TestOnlyForeignMetadataIsHidden(t *testing.T) {
 		"a change of spec beside the metadata": {metadata: otherWriterMetadataJSON, spec: `"type":"NodePort"`},
 		"the finalizer of load balancers":      {metadata: `,"finalizers":["` + testobjects.BalancerCleanup + `"]`},
 	} {
-		f := NewForeignMetadata(&candidate.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", testobjects.BalancerCleanup}}, ownsEveryNamespace)
+		f := NewForeignMetadata(&environment.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", testobjects.BalancerCleanup}}, ownsEveryNamespace)
 		f.noteSentBody([]byte(c.sent))
 		first, _ := f.hideInResponse(storedServiceJSON("9", "", ""), true)
 		next := storedServiceJSON("10", c.metadata, c.spec)

@@ -25,3 +25,17 @@ func TestWritesKeepTheFinalizersOfOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheClustersQuotaIsRetried(t *testing.T) {
+	for response, want := range map[string]bool{
+		`{"code":409,"reason":"Conflict","details":{"kind":"resourcequotas"}}`:                             true,
+		`{"code":409,"reason":"Conflict","details":{"kind":"services"}}`:                                   false,
+		`{"code":403,"reason":"Forbidden","message":"exceeded quota: team, requested: services=1"}`:        true,
+		`{"code":403,"reason":"Forbidden","message":"exceeded quota: conformance, requested: services=1"}`: false,
+		`{"code":403,"reason":"Forbidden","message":"status unknown for quota: team, resources: pods"}`:    true,
+	} {
+		if err := quotaRejection([]byte(response)); (err != nil) != want {
+			t.Errorf("%s: %v", response, err)
+		}
+	}
+}

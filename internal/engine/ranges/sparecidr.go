@@ -14,14 +14,14 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // SpareCIDRs returns an unused CIDR from --service-cidr-pool for each number of host bits, or ends the check as not tested.
 func SpareCIDRs(ctx context.Context, cp *check.ControlPlane, sizes ...int) (spare []netip.Prefix) {
 	ginkgo.GinkgoHelper()
-	check.NeedUnrestricted(candidate.NoServiceCIDRs)
+	check.NeedUnrestricted(environment.NoServiceCIDRs)
 	ranges := cp.ServiceCIDRPool().Ranges(cp.PrimaryFamily() == corev1.IPv6Protocol)
 	if len(ranges) == 0 {
 		check.NeedOtherServiceCIDR(fillableCIDRSizeText, "--service-cidr-pool has no %s range to add ServiceCIDRs from", cp.PrimaryFamily())

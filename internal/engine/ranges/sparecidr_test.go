@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 func objectWithAnnotation(t *testing.T, value string) []byte {
@@ -34,7 +34,7 @@ func TestAnAddedCIDRAvoidsTheNetworksInAnnotations(t *testing.T) {
 		"[2001:DB8:52::5]:443":                    "2001:db8:52::40/122",
 		"node:2001:db8:52::/120":                  "2001:db8:52::100/122",
 	} {
-		ranges := candidate.ServiceCIDRPool{}.Ranges(strings.Contains(want, ":"))
+		ranges := environment.ServiceCIDRPool{}.Ranges(strings.Contains(want, ":"))
 		if got := findUnusedCIDR(ranges, 6, networksIn(objectWithAnnotation(t, value))); got.String() != want {
 			t.Errorf("%q: %s, want %s", value, got, want)
 		}
@@ -42,7 +42,7 @@ func TestAnAddedCIDRAvoidsTheNetworksInAnnotations(t *testing.T) {
 }
 
 func TestTheSmallestPoolHoldsAllAddedCIDRs(t *testing.T) {
-	pool, err := candidate.ParseServiceCIDRPool([]string{"172.21.0.0/18", "fd00:5::/64"})
+	pool, err := environment.ParseServiceCIDRPool([]string{"172.21.0.0/18", "fd00:5::/64"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // skippedCheck is a "not applicable" result that is being verified against the definition of its check.
@@ -27,7 +28,7 @@ func (a *resultVerifier) isSkipJustified(c *report.CheckVerdict, d *catalogues.C
 	switch c.Recorded()[0].Reason {
 	case verdict.OtherVersion:
 		return slices.ContainsFunc(d.Versions, func(constraint string) bool {
-			admits, err := spec.ParseVersions(constraint)
+			admits, err := kubeversion.ParseConstraint(constraint)
 			return err == nil && !admits(a.Candidate.Version)
 		})
 	case verdict.Unclaimed:

@@ -14,10 +14,11 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
@@ -53,19 +54,19 @@ const (
 
 // Default reports whether Kubernetes has the deviation in its default configuration.
 func (d Deviation) Default() bool {
-	return (d.Implementation == Kubernetes || d.Implementation == KubeProxy) && (d.ProxyMode == "" || d.ProxyMode == candidate.DefaultProxyMode)
+	return (d.Implementation == Kubernetes || d.Implementation == KubeProxy) && (d.ProxyMode == "" || d.ProxyMode == environment.DefaultProxyMode)
 }
 
 type requirement struct {
-	ID       spec.ID      `json:"id"`
-	Area     spec.Area    `json:"area"`
-	Level    spec.Level   `json:"level"`
-	Feature  string       `json:"feature"`
-	Basis    spec.Basis   `json:"basis"`
-	Profile  spec.Profile `json:"profile"`
-	AlsoIn   spec.Profile `json:"alsoIn,omitempty"`
-	Versions string       `json:"versions,omitempty"`
-	BuildsOn []spec.ID    `json:"buildsOn,omitempty"`
+	ID       spec.ID          `json:"id"`
+	Area     spec.Area        `json:"area"`
+	Level    spec.Level       `json:"level"`
+	Feature  string           `json:"feature"`
+	Basis    provenance.Basis `json:"basis"`
+	Profile  spec.Profile     `json:"profile"`
+	AlsoIn   spec.Profile     `json:"alsoIn,omitempty"`
+	Versions string           `json:"versions,omitempty"`
+	BuildsOn []spec.ID        `json:"buildsOn,omitempty"`
 }
 
 // Version returns the number of the catalogue with the given digest, or 0 if this binary does not know it. The binary's own catalogue has the next

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/collection"
@@ -434,7 +435,7 @@ func (s *builder) buildImplementationPage(name string, all []collection.Entry) *
 
 type requirementView struct {
 	*spec.Requirement
-	Sources []spec.Reference
+	Sources []provenance.Reference
 	Bugs    []realbugs.RealBug
 	Rows    []verdictRow
 	// Silent lists the names of the reports that do not contain the requirement.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -39,7 +40,7 @@ func TestEveryVerdictHasItsWord(t *testing.T) {
 			t.Errorf("%s has no word", v)
 		}
 	}
-	for _, b := range []spec.Basis{spec.OnDocument, spec.OnConvention, spec.OnUpstream} {
+	for _, b := range []provenance.Basis{provenance.OnDocument, provenance.OnConvention, provenance.OnUpstream} {
 		if !Has("basis-" + string(b)) {
 			t.Errorf("basis %s has no word", b)
 		}

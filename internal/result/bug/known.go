@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
 // Invariants takes the place of a check's ID for the cases with Facts.Invariant.
@@ -67,7 +68,7 @@ func (k *Known) AppliesTo(check string) bool {
 	if k.Listed {
 		return k.Check == checkid.Of(check)
 	}
-	return k.Check == "" || spec.Glob(k.Check)(check) || slices.Contains(k.AlsoChecks, check)
+	return k.Check == "" || glob.Compile(k.Check)(check) || slices.Contains(k.AlsoChecks, check)
 }
 
 // ExpectedIn reports whether the deviation says that a check with these requirements is likely to fail.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 )
@@ -24,7 +24,7 @@ func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Mach
 	for _, u := range units {
 		serviceCIDRs = append(serviceCIDRs, u.ServiceCIDR())
 	}
-	o.Selection.Shard = candidate.Shard{} // the units are already limited to the shard
+	o.Selection.Shard = environment.Shard{} // the units are already limited to the shard
 	r, err := newRun(o, serviceCIDRs...)
 	if err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/anonymize"
@@ -218,12 +219,12 @@ func (r *Run) plannedChecks() []pendingChecks {
 }
 
 // leftoverClusters returns the run's clusters that still exist, or nil if that cannot be determined.
-func (r *Run) leftoverClusters() *candidate.Residue {
+func (r *Run) leftoverClusters() *environment.Residue {
 	names, err := kindcluster.Remaining(r.tempDir.Path)
 	if err != nil {
 		return nil
 	}
-	left := &candidate.Residue{Looked: []string{"clusters"}}
+	left := &environment.Residue{Looked: []string{"clusters"}}
 	for _, name := range names {
 		left.Left = append(left.Left, "cluster "+name)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -81,8 +82,8 @@ func Read(r *report.Report) *Findings {
 	}
 	isKubeProxy := r.Candidate.Has(spec.KubeProxy)
 	missing := ifElse(isKubeProxy, "", "kube-proxy was not detected; claim it for a drop-in replacement")
-	if isKubeProxy && r.Candidate.Admission.Restricts(candidate.NoHostNetwork) {
-		isKubeProxy, missing = false, "its checks read kube-proxy's metrics in the host network, and "+candidate.NoHostNetwork.Cause()
+	if isKubeProxy && r.Candidate.Admission.Restricts(environment.NoHostNetwork) {
+		isKubeProxy, missing = false, "its checks read kube-proxy's metrics in the host network, and "+environment.NoHostNetwork.Cause()
 	}
 	enter(spec.ProfileProxy, missing)
 	if mode := spec.ProfileProxy + "-" + spec.Profile(r.Candidate.ProxyMode); isKubeProxy && slices.Contains(spec.Default().Profiles(), mode) {
@@ -183,9 +184,9 @@ func whyNotWorking(results []report.CheckVerdict) string {
 
 // isExplainedByNetwork reports whether the observed value ("drop" or "reject") is also how the network treats a pod's TCP traffic to unused addresses.
 // If so, the behavior of an unused Service port cannot be attributed to the proxy.
-func isExplainedByNetwork(observed string, around []candidate.Surrounding) bool {
+func isExplainedByNetwork(observed string, around []environment.Surrounding) bool {
 	response := map[string]string{"drop": "silence", "reject": string(candidate.Refused)}[observed]
-	return response != "" && slices.ContainsFunc(around, func(s candidate.Surrounding) bool {
+	return response != "" && slices.ContainsFunc(around, func(s environment.Surrounding) bool {
 		return s.Clients == "pods" && s.Protocol == corev1.ProtocolTCP && s.Says == response
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -79,7 +80,7 @@ func TestEveryOptionalFeatureIsSampled(t *testing.T) {
 }
 
 func TestWhatTheNetworkDoesAnywayIsNotCreditedToTheProxy(t *testing.T) {
-	around := []candidate.Surrounding{{Clients: "pods", Protocol: corev1.ProtocolTCP, Says: "silence"}}
+	around := []environment.Surrounding{{Clients: "pods", Protocol: corev1.ProtocolTCP, Says: "silence"}}
 	if !isExplainedByNetwork("drop", around) || isExplainedByNetwork("reject", around) || isExplainedByNetwork("", around) {
 		t.Error("in a silent network, only a drop is the network's doing")
 	}

@@ -6,8 +6,8 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/quick"
@@ -48,7 +48,7 @@ func (p *Plan) baselineRun() *report.BaselineRun {
 		tried[d.Name] = run.Slow || !d.Slow
 	}
 	b, now := &report.BaselineRun{Experiment: *run}, p.Selection
-	now.Shard, now.Done = candidate.Shard{}, nil // so that all shards and clusters compute the same result
+	now.Shard, now.Done = environment.Shard{}, nil // so that all shards and clusters compute the same result
 	for _, d := range now.Plan().Selected() {
 		if !tried[d.Name] && (p.Slow || !d.Slow) {
 			b.Untried = append(b.Untried, checkid.Of(d.Name))

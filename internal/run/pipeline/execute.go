@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/milestones"
@@ -39,8 +40,8 @@ type execution struct {
 	results          []result.Result
 	failedMusts      []spec.ID // failed MUST requirements, except known deviations
 	failedComponents []report.EndedProgram
-	leakedResources  candidate.Residue // resources leaked in the workers' in-process copies of the implementation
-	saveErr          error             // errors from saving results
+	leakedResources  environment.Residue // resources leaked in the workers' in-process copies of the implementation
+	saveErr          error               // errors from saving results
 }
 
 // execute runs the checks and builds their report.
@@ -211,7 +212,7 @@ func (e *execution) print(text string) {
 	e.progress.Println(text)
 }
 
-func (e *execution) recordLeakedResources(r candidate.Residue) {
+func (e *execution) recordLeakedResources(r environment.Residue) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.leakedResources = e.leakedResources.And(r)

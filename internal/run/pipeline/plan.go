@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/buildversion"
@@ -95,7 +96,7 @@ func (p *Plan) Count() {
 
 func (p *Plan) planOfAllShards() harness.Plan {
 	s := p.Selection
-	s.Shard = candidate.Shard{}
+	s.Shard = environment.Shard{}
 	return s.Plan()
 }
 

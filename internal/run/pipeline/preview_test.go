@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
@@ -26,7 +27,7 @@ func describeDisposableCluster(allowDisruptive bool) candidate.Description {
 	return candidate.Description{
 		Version: "v1.37.1", Careful: !allowDisruptive, Disposable: true, Declarations: map[spec.Declarable]string{spec.LoadBalancers: "another-way"},
 		Capabilities: []spec.Capability{spec.DataPlane, spec.LoadBalancer, spec.EndpointControllers, spec.ExhaustibleRange, spec.SingleStack},
-		Shared:       &candidate.SharedRanges{ServiceCIDRs: "10.43.0.0/16", NodePorts: spec.DefaultNodePorts.String()},
+		Shared:       &environment.SharedRanges{ServiceCIDRs: "10.43.0.0/16", NodePorts: spec.DefaultNodePorts.String()},
 	}
 }
 

@@ -11,9 +11,10 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // describedCandidate wraps the implementation under test, and replaces its description with one that includes what Plan.probe found.
@@ -35,14 +36,14 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 	for _, warning := range p.expectations.Warnings {
 		fmt.Fprintln(p.Out, "warning:", warning)
 	}
-	if warning := spec.VersionWarning(what.Version); warning != "" {
+	if warning := kubeversion.Warning(what.Version); warning != "" {
 		fmt.Fprintln(p.Out, "warning:", warning)
 	}
 	if t.ProbeAdmission && what.Admission != nil {
 		what.Admission = p.probeAdmission(ctx, c)
 	}
 	var network errgroup.Group // the network and feature probes run concurrently, because both mostly wait for pods
-	var surroundings []candidate.Surrounding
+	var surroundings []environment.Surrounding
 	if t.ProbeNetwork && p.Traffic {
 		network.Go(func() (err error) {
 			surroundings, err = check.FindSurroundings(ctx, c)
@@ -59,13 +60,13 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 	if err := network.Wait(); err != nil && !candidate.IsUnavailable(err) {
 		fmt.Fprintf(p.Out, "warning: cannot determine how the network treats unused addresses: %v\n", err)
 	}
-	what.Surroundings, what.NewerThanSupported = surroundings, spec.NewerThanSupported(what.Version)
+	what.Surroundings, what.NewerThanSupported = surroundings, kubeversion.NewerThanSupported(what.Version)
 	run.Candidate, run.Started = what, time.Now()
 	run.Expectations, err = p.ExpectationsFor(&what)
 	return err
 }
 
-func (p *Plan) probeAdmission(ctx context.Context, c candidate.Candidate) *candidate.Admission {
+func (p *Plan) probeAdmission(ctx context.Context, c candidate.Candidate) *environment.Admission {
 	onlyTraffic := !slices.ContainsFunc(p.Declarations, func(d harness.Declaration) bool { return d.Runs > 0 && !d.Traffic })
 	found, accepted, err := check.FindAdmission(ctx, c, onlyTraffic)
 	if err != nil {

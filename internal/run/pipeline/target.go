@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
@@ -74,7 +75,7 @@ const leakCheckTimeout = 10 * time.Minute
 func Close(c candidate.Candidate) { (&Target{Candidate: c}).close("") }
 
 // close releases the target. Later calls do nothing. If runID is set, it returns the resources that this run leaked, or nil if unknown.
-func (t *Target) close(runID string) (leaked *candidate.Residue) {
+func (t *Target) close(runID string) (leaked *environment.Residue) {
 	if t.closed {
 		return nil
 	}
@@ -96,7 +97,7 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 	if c, ok := t.Candidate.(contract.Accountable); ok && runID != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), leakCheckTimeout)
 		defer cancel()
-		var r candidate.Residue
+		var r environment.Residue
 		if r, err = c.CloseAndAccount(ctx, runID); err == nil || len(r.Left) > 0 {
 			leaked = &r
 		}

@@ -16,12 +16,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/kindconfig"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
@@ -103,7 +103,7 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 	var modes, images []string
 	workers, ipv6 := 0, false
 	for _, c := range clusters {
-		modes = append(modes, cmp.Or(c.ProxyMode, candidate.DefaultProxyMode))
+		modes = append(modes, cmp.Or(c.ProxyMode, environment.DefaultProxyMode))
 		images = append(images, c.Images()...)
 		workers = max(workers, c.Workers+c.Spares)
 		ipv6 = ipv6 || slices.ContainsFunc(c.ServiceCIDRs, func(p netip.Prefix) bool { return p.Addr().Is6() })
@@ -234,7 +234,7 @@ func (h *kindHost) checkNodeImage(image string) Finding {
 	short, _, _ := strings.Cut(image, "@")
 	out, err := h.runEngineCommand("image", "inspect", "--format", "{{.Architecture}} {{.Config.Entrypoint}}", "--", image)
 	arch, entrypoint, _ := strings.Cut(out, " ")
-	switch warning := spec.VersionWarning("v" + kindconfig.Version(image).String()); {
+	switch warning := kubeversion.Warning("v" + kindconfig.Version(image).String()); {
 	case strings.ContainsAny(image, " {}$"):
 		return Finding{name, fmt.Sprintf("%q is no image reference", image), "render the template first", Warning}
 	case warning != "":

@@ -9,13 +9,13 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 )
 
 // checkCanAddServiceCIDRs finds out with a dry run whether checks can add ServiceCIDRs of one IP family.
-func checkCanAddServiceCIDRs(ctx context.Context, client apiclient.Interface, pool candidate.ServiceCIDRPool, ipv6 bool, found *candidate.Admission) Finding {
+func checkCanAddServiceCIDRs(ctx context.Context, client apiclient.Interface, pool environment.ServiceCIDRPool, ipv6 bool, found *environment.Admission) Finding {
 	const (
 		name        = "ServiceCIDRs"
 		consequence = "so band offsets are tested only on the cluster's own Service CIDR, and distribution may be conformant only in part"
@@ -31,7 +31,7 @@ func checkCanAddServiceCIDRs(ctx context.Context, client apiclient.Interface, po
 	trial.Spec.CIDRs = []string{netip.PrefixFrom(first, first.BitLen()-6).String()}
 	if _, err := client.NetworkingV1().ServiceCIDRs().Create(ctx, trial, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}); err != nil {
 		if cluster.RefusedByPolicy(err) {
-			found.Restrict(candidate.NoServiceCIDRs, err.Error())
+			found.Restrict(environment.NoServiceCIDRs, err.Error())
 		}
 		return Finding{
 			Name: name, Severity: Warning, Detail: fmt.Sprintf("the cluster refuses a ServiceCIDR for %s, %s: %v", trial.Spec.CIDRs[0], consequence, err),

@@ -10,8 +10,8 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 func TestAPolicyAgainstServiceCIDRsIsFoundBeforeTheRun(t *testing.T) {
@@ -38,11 +38,11 @@ func TestAPolicyAgainstServiceCIDRsIsFoundBeforeTheRun(t *testing.T) {
 		"fd00:5::/64":   "warning ServiceCIDRs: --service-cidr-pool has no range",
 		"172.21.0.0/18": "ok ServiceCIDRs: temporary ones can be added from [172.21.0.0/18]",
 	} {
-		pool, err := candidate.ParseServiceCIDRPool(strings.Fields(flag))
+		pool, err := environment.ParseServiceCIDRPool(strings.Fields(flag))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f := checkCanAddServiceCIDRs(t.Context(), client, pool, false, &candidate.Admission{}); !strings.HasPrefix(f.Severity.String()+" "+f.String(), want) {
+		if f := checkCanAddServiceCIDRs(t.Context(), client, pool, false, &environment.Admission{}); !strings.HasPrefix(f.Severity.String()+" "+f.String(), want) {
 			t.Errorf("pool %q: %s %s, want %s", flag, f.Severity, f, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 type scriptWriter struct {
@@ -117,7 +118,7 @@ func minorVersionRange(constraints []string) (oldest, newest int) {
 	oldest = -1
 	for minor := range anyFutureMinor + 1 {
 		if slices.ContainsFunc(constraints, func(c string) bool {
-			admits, err := spec.ParseVersions(c)
+			admits, err := kubeversion.ParseConstraint(c)
 			return err == nil && !admits(fmt.Sprintf("v1.%d.99", minor))
 		}) {
 			continue

@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
@@ -32,8 +33,8 @@ type replicaConfig[T any] struct {
 
 // replicaMessage is a JSON line that a replica worker writes to its parent. Exactly one field is set.
 type replicaMessage struct {
-	Event  *result.Event      `json:"event,omitempty"`
-	Leaked *candidate.Residue `json:"leaked,omitempty"`
+	Event  *result.Event        `json:"event,omitempty"`
+	Leaked *environment.Residue `json:"leaked,omitempty"`
 }
 
 // runReplicated divides the checks among this process and several workers. Each worker tests its own in-process copy of the implementation, so that no request

@@ -26,9 +26,11 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/glob"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -73,7 +75,7 @@ type Selection struct {
 	// Explore selects the checks that search at random, and is how long the whole run takes; see check.Setup.
 	Explore time.Duration `json:"explore,omitempty"`
 	// Shard selects, of the checks that the rest selects, those of one shard; the zero value selects all.
-	Shard candidate.Shard `json:"shard,omitzero"`
+	Shard environment.Shard `json:"shard,omitzero"`
 	// Beside says that the other shards may be at work on the same candidate.
 	Beside bool `json:"beside,omitempty"`
 	// Priorities are those of check.Setup.
@@ -92,7 +94,7 @@ type Options struct {
 	// value (WorkOnReplica). Parallel then counts this process too.
 	Replica any
 	// Leaked receives what the checks left in each replica. It is required with a Replica.
-	Leaked func(candidate.Residue)
+	Leaked func(environment.Residue)
 	// Outlives says that the candidate is there when this process has ended, so that interrupted workers clean up.
 	Outlives bool
 	// RunID distinguishes the objects of this run; empty makes one.
@@ -206,7 +208,7 @@ func (s *Selection) Validate(declarations []harness.Declaration) error {
 		if len(problems) >= mostProblems {
 			break
 		}
-		matches := spec.Glob(f)
+		matches := glob.Compile(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
 			slices.ContainsFunc(declarations, func(d harness.Declaration) bool { return matches(d.Name) })
 		if !known && sixbehaviors.Named(f) == nil {
@@ -254,7 +256,7 @@ func matchAny(patterns []string, d harness.Declaration, requirements []spec.ID) 
 		if b := sixbehaviors.Named(p); b != nil {
 			return slices.ContainsFunc(requirements, b.Includes)
 		}
-		matches := spec.Glob(p)
+		matches := glob.Compile(p)
 		return matches(d.Name) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })
 	})
 }

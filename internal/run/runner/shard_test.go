@@ -9,9 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // Each check must be in one shard, whatever the order of the checks, and checks of similar cost must be spread evenly.
@@ -59,7 +59,7 @@ func TestThereAreNoMoreShardsThanChecks(t *testing.T) {
 	id := spec.Default().Requirements[0].ID
 	declarations := []harness.Declaration{{Suite: "allocation", Name: "a", Requirements: []spec.ID{id}}, {Suite: "allocation", Name: "b", Requirements: []spec.ID{id}}, {Suite: "proxy", Name: "c"}}
 	for of, want := range map[int]string{2: "", 3: "more shards than selected checks (2)", 1 << 40: "more shards than selected checks (2)"} {
-		s := Selection{Suites: []string{"allocation"}, Shard: candidate.Shard{Index: 1, Of: of}}
+		s := Selection{Suites: []string{"allocation"}, Shard: environment.Shard{Index: 1, Of: of}}
 		if err := s.Validate(declarations); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%d shards of 2 checks: %v", of, err)
 		}

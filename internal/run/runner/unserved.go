@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // Unserved probes the proxy, and returns the optional features that it ignores. It probes only the features that the user claims
@@ -18,7 +19,7 @@ func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]stri
 	if what.Admission != nil {
 		forbidden = slices.Collect(maps.Keys(what.Admission.Refused))
 	}
-	if what.Admission.Restricts(candidate.OverwrittenStatus) { // probing this feature writes a load balancer IP to the status, which the cluster's controller would overwrite
+	if what.Admission.Restricts(environment.OverwrittenStatus) { // probing this feature writes a load balancer IP to the status, which the cluster's controller would overwrite
 		forbidden = append(forbidden, spec.FeatureLoadBalancer)
 	}
 	implied := slices.DeleteFunc(spec.Default().FeaturesWithout(forbidden...), func(f string) bool { return !s.Claims(f) || s.claim().ListsFeature(f) })

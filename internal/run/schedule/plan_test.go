@@ -8,10 +8,10 @@ import (
 
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -122,9 +122,9 @@ func TestSlowRunsArePlannedWithTheirOwnDurations(t *testing.T) {
 
 func TestTheDigestTellsPlansApart(t *testing.T) {
 	units := defaultUnits(t, "alloc-*")
-	_, first := Shard(units, candidate.Shard{Index: 1, Of: 2})
-	_, second := Shard(units, candidate.Shard{Index: 2, Of: 2})
-	if _, other := Shard(units[1:], candidate.Shard{Index: 2, Of: 2}); first != second || first == other {
+	_, first := Shard(units, environment.Shard{Index: 1, Of: 2})
+	_, second := Shard(units, environment.Shard{Index: 2, Of: 2})
+	if _, other := Shard(units[1:], environment.Shard{Index: 2, Of: 2}); first != second || first == other {
 		t.Errorf("digests %s and %s of one plan, and %s of another", first, second, other)
 	}
 }

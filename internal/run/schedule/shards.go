@@ -7,7 +7,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // assumedShardMachine is the machine that every shard assumes, because all shards must compute the same plan without communicating.
@@ -15,7 +15,7 @@ var assumedShardMachine = Machine{Cores: 2, Clusters: 2}
 
 // Shard returns the units of shard s, and a digest of the division into shards. Reports with different digests cannot be merged, because some checks
 // might be in none of them.
-func Shard(units []Unit, s candidate.Shard) (own []Unit, digest string) {
+func Shard(units []Unit, s environment.Shard) (own []Unit, digest string) {
 	shards, hash := divideEvenly(Ordered(units), s.Of), sha256.New()
 	for n, shard := range shards {
 		for _, u := range shard {

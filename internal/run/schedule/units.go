@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
@@ -76,7 +76,7 @@ func (u *Unit) withItems(items []durations.Item) Unit {
 
 // Units assigns the selected checks of a whole run to clusters, and omits the clusters that get none.
 func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
-	s.Shard = candidate.Shard{}
+	s.Shard = environment.Shard{}
 	units, cidrs := make([]Unit, len(clusters)), make([]string, len(clusters))
 	for i, c := range clusters {
 		units[i] = Unit{Cluster: c, CarriesTraffic: carriesTraffic(clusters, i)}

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -69,7 +70,7 @@ func (s *Setup) selection() runner.Selection {
 func (s *Setup) runMetadata(what candidate.Description) (report.Run, error) {
 	expectations, err := report.RunExpectations(&what)
 	if !s.Existing { // as on kind, checks share the ranges of the main cluster, because their extra API servers have no nodes
-		what.Shared = &candidate.SharedRanges{ServiceCIDRs: quick.ServiceCIDR(), NodePorts: spec.DefaultNodePorts.String()}
+		what.Shared = &environment.SharedRanges{ServiceCIDRs: quick.ServiceCIDR(), NodePorts: spec.DefaultNodePorts.String()}
 	}
 	selection := s.selection()
 	return report.Run{Candidate: what, Expectations: expectations, Selection: &report.Selection{
@@ -107,7 +108,7 @@ func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) 
 		return nil, err
 	}
 	what := c.controlPlaneReference.Describe()
-	what.Implementation, what.DataPlane.Name, what.ProxyMode = catalogues.Kubernetes, catalogues.KubeProxy, candidate.DefaultProxyMode
+	what.Implementation, what.DataPlane.Name, what.ProxyMode = catalogues.Kubernetes, catalogues.KubeProxy, environment.DefaultProxyMode
 	what.Lacks, what.Careful, what.Disposable = s.Without, s.Existing, s.Certificate
 	what.Declarations[spec.LoadBalancers] = "none"
 	if s.Existing {

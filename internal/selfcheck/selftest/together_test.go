@@ -10,12 +10,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
+	"github.com/service-conformance/conformance/internal/util/glob"
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
@@ -31,12 +33,12 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		setup, mode, faults, focus string
 		fails                      []spec.ID // the requirements that must fail; if nil, the run must exit 0
 	}{
-		{"kind", candidate.IPVS, ipvsLikeFaults, "proxy-*: *", nil},
-		{"kind", candidate.DefaultProxyMode, "external-local-from-inside", externalLocal, []spec.ID{spec.ProxyExternalLocalFromCluster}},
-		{"kind", candidate.IPVS, ipvsLikeFaults + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
-		{"kind", candidate.IPVS, ipvsLikeFaults + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
-		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
-		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*upper band while Services are repeatedly created and deleted", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
+		{"kind", environment.IPVS, ipvsLikeFaults, "proxy-*: *", nil},
+		{"kind", environment.DefaultProxyMode, "external-local-from-inside", externalLocal, []spec.ID{spec.ProxyExternalLocalFromCluster}},
+		{"kind", environment.IPVS, ipvsLikeFaults + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
+		{"kind", environment.IPVS, ipvsLikeFaults + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
+		{"certificate-16", environment.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
+		{"certificate-16", environment.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*upper band while Services are repeatedly created and deleted", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
 	}
 	runs, results := make([]report.Run, len(cases)), make([][]result.Result, len(cases))
 	var turns []runner.Turn
@@ -58,7 +60,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 			}
 		}
 		for _, d := range harness.All() {
-			if spec.Glob(c.focus)(d.Name) {
+			if glob.Compile(c.focus)(d.Name) {
 				turn.Only[d.Name], turn.Only[result.DisplayName(d.Name, setup.ServiceCIDR)] = true, true
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -24,7 +25,7 @@ import (
 type restrictedCluster struct {
 	candidate.Candidate
 	t            *testing.T
-	admission    *candidate.Admission
+	admission    *environment.Admission
 	runningCheck string
 	results      []result.Result
 }
@@ -73,7 +74,7 @@ func (p *podCountingPlane) addPodWithinLimit(pods map[candidate.PodName]string, 
 
 func (p *podCountingPlane) StartPod(ctx context.Context, as candidate.Pod) (candidate.Pod, error) {
 	if as.HostNetwork && p.cluster.admission != nil {
-		return as, candidate.NoHostNetwork.Err()
+		return as, candidate.Restricted(environment.NoHostNetwork)
 	}
 	pod, err := p.DataPlane.StartPod(ctx, as)
 	p.addPodWithinLimit(p.nodeByBackend, pod, p.backendLimit)
@@ -95,19 +96,19 @@ func (p *podCountingPlane) Remove(ctx context.Context, name candidate.PodName) e
 
 func (p *podCountingPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	if p.cluster.admission != nil && slices.ContainsFunc(probes, func(probe candidate.Probe) bool { return probe.From.Node != "" }) {
-		return nil, candidate.NoHostNetwork.Err()
+		return nil, candidate.Restricted(environment.NoHostNetwork)
 	}
 	return p.DataPlane.Send(ctx, probes)
 }
 
 func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
 	effort.Sweep(t)
-	restricted := &candidate.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "denied"}}
-	for _, r := range []candidate.Restriction{candidate.DefaultClass, candidate.OverwrittenStatus, candidate.NoHostNetwork, candidate.NoServiceCIDRs} {
+	restricted := &environment.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "denied"}}
+	for _, r := range []environment.Restriction{environment.DefaultClass, environment.OverwrittenStatus, environment.NoHostNetwork, environment.NoServiceCIDRs} {
 		restricted.Restrict(r, "denied")
 	}
 	cases := []struct {
-		admission *candidate.Admission
+		admission *environment.Admission
 		fault     string
 		fails     spec.ID
 	}{

@@ -31,7 +31,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
@@ -66,11 +68,11 @@ type Options struct {
 	// Tier is the name of the tier in reports; empty is "cluster".
 	Tier string
 	// Shard is which of several shards the run is, which may be at work on the cluster at the same time.
-	Shard candidate.Shard
+	Shard environment.Shard
 	// Disposable says that nobody else uses the cluster: a check may have its ranges for itself, and fill them.
 	Disposable bool
 	// ServiceCIDRPool limits the ServiceCIDRs that checks add to a Disposable cluster.
-	ServiceCIDRPool candidate.ServiceCIDRPool
+	ServiceCIDRPool environment.ServiceCIDRPool
 	// Alone makes Open fail with ErrAnotherRun if one is at work, and keeps others out until Close. It also removes what a killed
 	// run has left, if the cluster is Disposable or has the Identity in Resumes.
 	Alone   bool
@@ -190,8 +192,8 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	c.hostPort.Store(int64(mathrand.IntN(math.MaxUint16))) // another run may be at work on the same nodes
 	c.external.Among(o.Shard)
 	c.description = candidate.Description{
-		Implementation: "kubernetes", Version: spec.ServerVersion(server.GitVersion, server.Major, server.Minor), Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
-		Admission: &candidate.Admission{}, Patience: patience, HostPorts: o.HostPorts, Components: map[string]string{"go": server.GoVersion},
+		Implementation: "kubernetes", Version: kubeversion.OfServer(server.GitVersion, server.Major, server.Minor), Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
+		Admission: &environment.Admission{}, Patience: patience, HostPorts: o.HostPorts, Components: map[string]string{"go": server.GoVersion},
 	}
 	c.description.AddDigests(o.Digests)
 	if c.description.Version != server.GitVersion {

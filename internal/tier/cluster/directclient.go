@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
@@ -147,7 +148,7 @@ func (c *Cluster) directClientSourceIPs(ctx context.Context, prober *traffic.Pro
 	if err != nil {
 		return nil, err
 	}
-	if c.description.Admission.Restricts(candidate.NoHostNetwork) {
+	if c.description.Admission.Restricts(environment.NoHostNetwork) {
 		return c.sourceIPsViaService(ctx, prober, port)
 	}
 	nodes := c.nodes[:min(len(c.nodes), nodesForAllChecks)]

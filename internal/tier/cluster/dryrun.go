@@ -10,7 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
@@ -85,13 +85,13 @@ func (c *Cluster) checkDNSCanBeRecreated(ctx context.Context) {
 		return
 	}
 	if svc.Namespace != metav1.NamespaceSystem {
-		c.description.Admission.Restrict(candidate.ManagedDNS, "an operator manages "+svc.Namespace+"/"+svc.Name)
+		c.description.Admission.Restrict(environment.ManagedDNS, "an operator manages "+svc.Namespace+"/"+svc.Name)
 		return
 	}
 	// Reusing the existing name is safe even if the server ignores dryRun: admission runs first, and then the name conflict rejects the request.
 	namesake := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Labels: svc.Labels}, Spec: corev1.ServiceSpec{Ports: svc.Spec.Ports}}
 	if err := dryRun(ctx, c.client.CoreV1().Services(svc.Namespace).Create, namesake)(); RefusedByPolicy(err) {
-		c.description.Admission.Restrict(candidate.ManagedDNS, err.Error())
+		c.description.Admission.Restrict(environment.ManagedDNS, err.Error())
 	}
 }
 

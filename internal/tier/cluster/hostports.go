@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
@@ -53,8 +54,8 @@ func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	}
 	err := trials.Wait()
 	if refusal, ok := errors.AsType[*apierrors.StatusError](err); ok && RefusedByPolicy(refusal) && !errors.Is(err, errUnreachable) {
-		c.description.Admission.Restrict(candidate.NoHostNetwork, refusal.Error())
-		return candidate.NoHostNetwork.Err()
+		c.description.Admission.Restrict(environment.NoHostNetwork, refusal.Error())
+		return candidate.Restricted(environment.NoHostNetwork)
 	}
 	c.controlPorts, c.description.BackendPorts = longestFreeRange(control, slices.Concat(unusable...)), longestFreeRange(backends, slices.Concat(unusable...))
 	return err

@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // Two runs on one cluster would request the same node ports and addresses. So each run keeps updating an annotation on
@@ -34,9 +34,9 @@ var ErrAnotherRun = errors.New("another run is testing this cluster")
 
 // runHeartbeat is a run's heartbeat, which is stored as JSON in the annotation heartbeatKey of a headless Service.
 type runHeartbeat struct {
-	Time     time.Time       `json:"time"`
-	Shard    candidate.Shard `json:"shard,omitzero"`
-	Starting bool            `json:"starting,omitempty"`
+	Time     time.Time         `json:"time"`
+	Shard    environment.Shard `json:"shard,omitzero"`
+	Starting bool              `json:"starting,omitempty"`
 	// Exclusive is true if the run exhausts IP or port ranges, so that not even another shard can run at the same time.
 	Exclusive bool `json:"exclusive,omitempty"`
 }

@@ -13,10 +13,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -27,7 +27,7 @@ var _ contract.Accountable = (*Cluster)(nil)
 const namespaceStallTimeout = time.Minute
 
 // CloseAndAccount implements contract.Accountable. It calls Close, and lists the objects that the run left behind, such as a DNS Service backup.
-func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
+func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (environment.Residue, error) {
 	err := c.Close(ctx)
 	if err != nil && c.server != nil && c.waitOutOutage(ctx) == nil { // retry if the API server was down during Close
 		err = c.Close(ctx)
@@ -37,8 +37,8 @@ func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Re
 }
 
 // findResidue looks for the objects of a run. labels lists the RunLabel values that the run's namespaces can have.
-func findResidue(ctx context.Context, client apiclient.Interface, run string, labels []string, serviceCIDRAPI bool) (candidate.Residue, error) {
-	r := candidate.Residue{Looked: []string{"Namespaces"}}
+func findResidue(ctx context.Context, client apiclient.Interface, run string, labels []string, serviceCIDRAPI bool) (environment.Residue, error) {
+	r := environment.Residue{Looked: []string{"Namespaces"}}
 	namespaces, err := awaitNamespaceDeletion(ctx, client, labels)
 	if err != nil {
 		return r, err

@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // The agents of all shards share the nodes' host networks, so their ports must differ.
@@ -11,7 +11,7 @@ func TestAgentsOfShardsListenOnOtherPorts(t *testing.T) {
 	const firstHostPort, hostPorts = 20000, 9000
 	by := map[int]int{}
 	for i := 1; i <= 3; i++ {
-		c := &Cluster{options: Options{Shard: candidate.Shard{Index: i, Of: 3}}}
+		c := &Cluster{options: Options{Shard: environment.Shard{Index: i, Of: 3}}}
 		c.hostPort.Store(hostPorts - 10) // any starting point will do
 		for range 2 * hostPorts {
 			port := c.nextHostPort()

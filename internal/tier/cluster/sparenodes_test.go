@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -98,7 +99,7 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 	if err := d.StopProxy(t.Context(), "spare"); !candidate.IsUnavailable(err) {
 		t.Errorf("a node that the check has not added: %v", err)
 	}
-	n, err := d.AddNode(t.Context(), candidate.Node{Zone: "zone-a"}, candidate.ProxyConfiguration{Mode: candidate.NFTables})
+	n, err := d.AddNode(t.Context(), candidate.Node{Zone: "zone-a"}, candidate.ProxyConfiguration{Mode: environment.NFTables})
 	if err != nil || n.Name != "spare" || n.Zone != "zone-a" || len(n.Addresses) != 1 || len(n.SecondaryAddresses) != 1 {
 		t.Fatalf("node %+v, error %v", n, err)
 	}

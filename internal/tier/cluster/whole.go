@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // maxFillableHostBits is the number of host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
@@ -40,7 +41,7 @@ func (c *Cluster) describeOwn() {
 			add(spec.ManageServiceCIDRs)
 		}
 		c.description.ServiceCIDRPool = c.options.ServiceCIDRPool
-		c.description.Shared = &candidate.SharedRanges{ServiceCIDRs: spec.ServiceCIDRs(c.cidrs).String(), NodePorts: c.nodePorts.String()}
+		c.description.Shared = &environment.SharedRanges{ServiceCIDRs: spec.ServiceCIDRs(c.cidrs).String(), NodePorts: c.nodePorts.String()}
 	}
 	if c.options.Proxies != nil {
 		add(spec.ProxyStops)
@@ -85,7 +86,7 @@ const serviceDeletionTimeout = time.Minute
 // whole gives one check exclusive use of the whole cluster. Unless keepDNS is set, the DNS Service is deleted until the check ends,
 // because the check needs that Service's cluster IP. Other Services stay, and checks work around their addresses.
 func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPlane, error) {
-	keepDNS = keepDNS || c.description.Admission.Restricts(candidate.ManagedDNS)
+	keepDNS = keepDNS || c.description.Admission.Restricts(environment.ManagedDNS)
 	release, err := c.turn.lockExclusive(ctx)
 	if err != nil {
 		return nil, err

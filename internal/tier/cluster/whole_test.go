@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
@@ -215,19 +216,19 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 		declared      spec.Declarable
 		want          string
 	}{
-		"the timeout of affinity":       {kubeproxy.KubeProxyConfiguration{}, candidate.IPTables, spec.AffinityTimeout, "settable"},
-		"loopback by default":           {kubeproxy.KubeProxyConfiguration{}, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback in nftables mode":     {kubeproxy.KubeProxyConfiguration{}, candidate.NFTables, spec.NodePortLoopback, "not-served"},
-		"loopback switched off":         {local, candidate.IPTables, spec.NodePortLoopback, "not-served"},
-		"loopback beside chosen ones":   {chosen, candidate.IPTables, spec.NodePortLoopback, "not-served"},
-		"loopback beside the primary":   {primary, candidate.IPTables, spec.NodePortLoopback, "not-served"},
-		"loopback among all addresses":  {everywhere, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback by the keyword all":   {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"all"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback in a mixed list":      {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback and nftables mode":    {chosen, candidate.NFTables, spec.NodePortLoopback, "not-served"},
-		"health on its port":            {kubeproxy.KubeProxyConfiguration{HealthzBindAddress: "0.0.0.0:10256"}, candidate.IPTables, spec.ProxyHealth, "port-10256"},
-		"health of nobody knows where":  {elsewhere, candidate.IPTables, spec.ProxyHealth, ""},
-		"local policy without endpoint": {kubeproxy.KubeProxyConfiguration{}, candidate.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
+		"the timeout of affinity":       {kubeproxy.KubeProxyConfiguration{}, environment.IPTables, spec.AffinityTimeout, "settable"},
+		"loopback by default":           {kubeproxy.KubeProxyConfiguration{}, environment.IPTables, spec.NodePortLoopback, "served"},
+		"loopback in nftables mode":     {kubeproxy.KubeProxyConfiguration{}, environment.NFTables, spec.NodePortLoopback, "not-served"},
+		"loopback switched off":         {local, environment.IPTables, spec.NodePortLoopback, "not-served"},
+		"loopback beside chosen ones":   {chosen, environment.IPTables, spec.NodePortLoopback, "not-served"},
+		"loopback beside the primary":   {primary, environment.IPTables, spec.NodePortLoopback, "not-served"},
+		"loopback among all addresses":  {everywhere, environment.IPTables, spec.NodePortLoopback, "served"},
+		"loopback by the keyword all":   {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"all"}}, environment.IPTables, spec.NodePortLoopback, "served"},
+		"loopback in a mixed list":      {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, environment.IPTables, spec.NodePortLoopback, "served"},
+		"loopback and nftables mode":    {chosen, environment.NFTables, spec.NodePortLoopback, "not-served"},
+		"health on its port":            {kubeproxy.KubeProxyConfiguration{HealthzBindAddress: "0.0.0.0:10256"}, environment.IPTables, spec.ProxyHealth, "port-10256"},
+		"health of nobody knows where":  {elsewhere, environment.IPTables, spec.ProxyHealth, ""},
+		"local policy without endpoint": {kubeproxy.KubeProxyConfiguration{}, environment.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
 	} {
 		if got := c.configuration.Declarations(c.mode)[c.declared]; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -263,7 +264,7 @@ func TestLoopbackDeclarationInNFTablesMode(t *testing.T) {
 		{"--nodeport-addresses=all", "v1.38.0", "not-served"},
 		{"--nodeport-addresses=::1/128", "v1.38.0", "not-served"},
 	} {
-		if got := configurationFromFlags(c.flags).DeclarationsOf(candidate.NFTables, c.version)[spec.NodePortLoopback]; got != c.want {
+		if got := configurationFromFlags(c.flags).DeclarationsOf(environment.NFTables, c.version)[spec.NodePortLoopback]; got != c.want {
 			t.Errorf("%s on %q: got %q, want %q", c.flags, c.version, got, c.want)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // installFakeCommands sets PATH to a directory that holds only the given shell scripts, which are keyed by command name.
@@ -109,12 +109,12 @@ func TestServersOnAnIPv6Cluster(t *testing.T) {
 func TestCustomizedServersKeepTheirFlags(t *testing.T) {
 	flags := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
 	for minor, keeps := range map[int]bool{31: false, 37: false, 38: false, 99: true} {
-		if got := withoutSlowFeatures(flags, spec.Version{Minor: minor}); slices.Contains(got, flags[2]) != keeps {
+		if got := withoutSlowFeatures(flags, kubeversion.Version{Minor: minor}); slices.Contains(got, flags[2]) != keeps {
 			t.Errorf("1.%d: got %v", minor, got)
 		}
 	}
 	flags[2] += "api/all=true"
-	if got := withoutSlowFeatures(flags, spec.Version{Minor: 37}); !slices.Equal(got, flags) {
+	if got := withoutSlowFeatures(flags, kubeversion.Version{Minor: 37}); !slices.Equal(got, flags) {
 		t.Errorf("customized: got %v", got)
 	}
 }

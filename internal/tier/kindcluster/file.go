@@ -8,8 +8,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -38,7 +38,7 @@ func Compatible(files []File) error {
 	seen := map[string]bool{}
 	for _, f := range files {
 		switch {
-		case cmp.Or(f.ProxyMode, candidate.DefaultProxyMode) != cmp.Or(files[0].ProxyMode, candidate.DefaultProxyMode) || f.NodeImage != files[0].NodeImage || f.Network != files[0].Network:
+		case cmp.Or(f.ProxyMode, environment.DefaultProxyMode) != cmp.Or(files[0].ProxyMode, environment.DefaultProxyMode) || f.NodeImage != files[0].NodeImage || f.Network != files[0].Network:
 			return errors.New("clusters with different proxy modes, networks or node images need separate runs, because a report covers one implementation")
 		case seen[f.ServiceCIDR]:
 			return fmt.Errorf("two clusters have the Service CIDR %s, which must be unique because it identifies a cluster in the report", f.ServiceCIDR)
@@ -71,7 +71,7 @@ func ParseFile(path string, data []byte) (c File, err error) {
 	} else if _, err := spec.ParseUsableServiceCIDRs(c.ServiceCIDR); err != nil {
 		problems = append(problems, fmt.Errorf("serviceCIDR: %w", err))
 	}
-	if err := candidate.CheckProxyMode(c.ProxyMode); err != nil && c.ProxyMode != NoProxy {
+	if err := environment.CheckProxyMode(c.ProxyMode); err != nil && c.ProxyMode != NoProxy {
 		problems = append(problems, fmt.Errorf("proxyMode: %w, or none to omit kube-proxy", err))
 	}
 	if c.Network != "" && c.Network != networkNone {

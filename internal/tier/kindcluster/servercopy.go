@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodeprocess"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // inspectClusterServer records the version, process snapshot and flags of the cluster's API server. The extra servers copy that server.
@@ -43,7 +43,7 @@ func (s *Servers) snapshotControllerManager(ctx context.Context) (_ *nodeprocess
 
 // clusterServerVersion returns the version that the cluster's API server reports, which may be newer than the node
 // image. If the server was built without a version, it returns the image's version.
-func (s *Servers) clusterServerVersion(ctx context.Context) (spec.Version, error) {
+func (s *Servers) clusterServerVersion(ctx context.Context) (kubeversion.Version, error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
 	c, err := s.connect(s.runPrefix+"probe", apiServerPort)
@@ -53,16 +53,16 @@ func (s *Servers) clusterServerVersion(ctx context.Context) (spec.Version, error
 		err = c.client.Get(ctx, "/version", &info)
 	}
 	if err != nil {
-		return spec.Version{}, err
+		return kubeversion.Version{}, err
 	}
-	if version, err := spec.ParseVersion(spec.ServerVersion(info.GitVersion, info.Major, info.Minor)); err == nil {
+	if version, err := kubeversion.Parse(kubeversion.OfServer(info.GitVersion, info.Major, info.Minor)); err == nil {
 		return version, nil
 	}
 	text, err := s.runScript(ctx, "cat /kind/version")
 	if err != nil {
-		return spec.Version{}, err
+		return kubeversion.Version{}, err
 	}
-	return spec.ParseVersion(strings.TrimSpace(text))
+	return kubeversion.Parse(strings.TrimSpace(text))
 }
 
 func argsBeforeFlags(args []string) []string {
@@ -111,14 +111,14 @@ var featureOrAdmissionFlagPattern = regexp.MustCompile(`^--(feature-gates|disabl
 
 // withoutSlowFeatures returns the given flags, changed to turn off features that slow down an extra server and do not affect
 // Services. It returns the flags unchanged if the cluster has customized its API groups, authorization or admission.
-func withoutSlowFeatures(flags []string, version spec.Version) []string {
+func withoutSlowFeatures(flags []string, version kubeversion.Version) []string {
 	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
 	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
 	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, featureOrAdmissionFlagPattern.MatchString) {
 		return flags
 	}
 	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
-	if _, newest := spec.SupportedRange(); version.Minor > newest.Minor { // on an untested version keep all APIs, because a new admission plugin may wait for a disabled API
+	if _, newest := kubeversion.SupportedRange(); version.Minor > newest.Minor { // on an untested version keep all APIs, because a new admission plugin may wait for a disabled API
 		return slices.Concat(flags, unqueued)
 	}
 	return slices.Concat(lean, unqueued, apiservers.ServicesOnly(version.Minor))

@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodeprocess"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
@@ -34,7 +35,7 @@ type Servers struct {
 	etcdTLSOptions    []string   // the API server's credentials for etcd, as options of curl
 	shells            shellPool  // runs scripts on the control-plane node
 	address           netip.Addr // the IP of the control-plane node
-	version           spec.Version
+	version           kubeversion.Version
 	hasServiceCIDRAPI bool
 
 	apiServerSnapshot *nodeprocess.Snapshot // the process of the cluster's API server, which the extra servers copy
@@ -152,7 +153,7 @@ func (s *Servers) Capabilities() []spec.Capability {
 }
 
 // apiServerVersion tells apiservers.ParseRanges whether a Kubernetes version supports large Service CIDRs.
-type apiServerVersion struct{ spec.Version }
+type apiServerVersion struct{ kubeversion.Version }
 
 func (v apiServerVersion) LargeRanges() bool { return v.Minor >= 34 }
 

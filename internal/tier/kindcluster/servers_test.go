@@ -1,14 +1,14 @@
 package kindcluster
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 
-	"net/netip"
-
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
@@ -22,7 +22,7 @@ func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 		{"--feature-gates A=true,MultiCIDRServiceAllocator=false", "--feature-gates=A=true,MultiCIDRServiceAllocator=false", false},
 		{"--runtime-config=networking.k8s.io/v1/servicecidrs=false", "--runtime-config=networking.k8s.io/v1/servicecidrs=false", false},
 	} {
-		s := &Servers{version: spec.Version{Minor: 35}}
+		s := &Servers{version: kubeversion.Version{Minor: 35}}
 		if err := s.readFlags(append(strings.Fields(c.args), etcd)); err != nil || strings.Join(s.inheritedFlags, " ") != c.want+" "+etcd || s.hasServiceCIDRAPI != c.hasServiceCIDRAPI {
 			t.Errorf("%s: flags %q, ServiceCIDR API %t, error %v", c.args, s.inheritedFlags, s.hasServiceCIDRAPI, err)
 		}

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodeprocess"
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
@@ -107,7 +108,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 		return nil, fmt.Errorf("exclude the spare nodes from the kube-proxy DaemonSet: %w", err)
 	}
 	prepare := stopProxyScript + awaitProxyPodGoneScript + cleanUpProxyScript + fmt.Sprintf("echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareDir)
-	if s.mode != candidate.IPVS {
+	if s.mode != environment.IPVS {
 		prepare = blockIPVSModuleScript + prepare
 	}
 	output, err := runOnNodes(ctx, spare, func(int) string { return prepare })
@@ -185,7 +186,7 @@ func (s *Spares) loadProxyConfig(plane nodes.Node, onPlane func(string) (string,
 	}
 	s.mode, _ = parsed["mode"].(string)
 	if s.mode == "" {
-		s.mode = candidate.DefaultProxyMode
+		s.mode = environment.DefaultProxyMode
 	}
 	token, err := onPlane("kubectl -n kube-system create token kube-proxy --duration 48h\n")
 	if err != nil {
@@ -321,7 +322,7 @@ conntrack -F >/dev/null 2>&1 || true
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondaryIPs }
 
 // IPVS reports whether spare nodes can run kube-proxy in ipvs mode. The cluster must already use that mode, so that tests load no new kernel modules.
-func (s *Spares) IPVS() bool { return s.mode == candidate.IPVS && s.hasIPVS && s.hasIPSet }
+func (s *Spares) IPVS() bool { return s.mode == environment.IPVS && s.hasIPVS && s.hasIPSet }
 
 func (s *Spares) runScript(ctx context.Context, node, script string) (string, error) {
 	n := s.shellsByNode[node]

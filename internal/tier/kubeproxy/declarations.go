@@ -1,8 +1,8 @@
 package kubeproxy
 
 import (
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // Declarations returns how a default kube-proxy in the given mode behaves where the specification leaves a choice (pkg/proxy, v1.37.1).
@@ -22,13 +22,13 @@ func Declarations(mode string) map[spec.Declarable]string {
 		spec.Hairpin:                       "every-address",
 		spec.HostAccess:                    "served",
 	}
-	if mode == candidate.IPVS {
+	if mode == environment.IPVS {
 		// The virtual server stays even without endpoints (pkg/proxy/ipvs/proxier.go lines 846-856), and the kernel rejects
 		// traffic that has no backend (ip_vs_leave in net/netfilter/ipvs/ip_vs_core.c of Linux).
 		d[spec.InternalLocalWithoutEndpoints] = "reject"
 		d[spec.NodePortLoopback] = "not-served" // pkg/proxy/ipvs/netlink_linux.go line 162: loopback addresses are not node addresses
 	}
-	if mode == candidate.NFTables {
+	if mode == environment.NFTables {
 		d[spec.UnusedPort], d[spec.NodePortLoopback] = "reject", "not-served"
 	}
 	return d
@@ -36,5 +36,5 @@ func Declarations(mode string) map[spec.Declarable]string {
 
 // ModeCapability returns the capability of a data plane that runs kube-proxy in this mode, or "" for an unknown mode.
 func ModeCapability(mode string) spec.Capability {
-	return map[string]spec.Capability{candidate.IPTables: spec.IPTablesMode, candidate.NFTables: spec.NFTablesMode, candidate.IPVS: spec.IPVS}[mode]
+	return map[string]spec.Capability{environment.IPTables: spec.IPTablesMode, environment.NFTables: spec.NFTablesMode, environment.IPVS: spec.IPVS}[mode]
 }

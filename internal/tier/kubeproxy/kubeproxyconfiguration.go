@@ -11,8 +11,9 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // KubeProxyConfiguration holds the fields of kube-proxy's configuration (kubeproxy.config.k8s.io/v1alpha1) that matter to checks.
@@ -45,10 +46,10 @@ func ParseConfiguration(text string) (*KubeProxyConfiguration, error) {
 
 // ModeOf returns the mode in which the given version of kube-proxy runs with this configuration. The default changes in 1.40 (KEP-5343).
 func (p *KubeProxyConfiguration) ModeOf(version string) string {
-	if v, err := spec.ParseVersion(version); err == nil && v.Minor >= 40 {
-		return cmp.Or(p.Mode, candidate.NFTables)
+	if v, err := kubeversion.Parse(version); err == nil && v.Minor >= 40 {
+		return cmp.Or(p.Mode, environment.NFTables)
 	}
-	return cmp.Or(p.Mode, candidate.IPTables)
+	return cmp.Or(p.Mode, environment.IPTables)
 }
 
 // reservedFieldFlags lists the fields that the test environment (the tier) controls. Each value is the flag that a user can pass instead, or "".
@@ -97,17 +98,17 @@ func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.D
 		delete(d, spec.ProxyHealth)
 	}
 	switch local := p.IPTables.LocalhostNodePorts; {
-	case mode == candidate.IPTables && (local != nil && !*local || !p.iptablesServesLoopback()):
+	case mode == environment.IPTables && (local != nil && !*local || !p.iptablesServesLoopback()):
 		d[spec.NodePortLoopback] = "not-served"
-	case mode == candidate.NFTables && p.listsLoopbackExplicitly():
+	case mode == environment.NFTables && p.listsLoopbackExplicitly():
 		enabled, set := p.FeatureGates["KubeProxyNFTablesLocalhostNodePorts"]
-		v, err := spec.ParseVersion(version)
+		v, err := kubeversion.Parse(version)
 		if !set && err != nil {
 			delete(d, spec.NodePortLoopback)
 		} else if enabled || !set && v.Minor >= 38 { // the gate is on by default since 1.38
 			d[spec.NodePortLoopback] = "served"
 		}
-	case mode == candidate.IPVS && len(p.NodePortAddresses) > 0:
+	case mode == environment.IPVS && len(p.NodePortAddresses) > 0:
 		delete(d, spec.NodePortLoopback)
 	}
 	return d

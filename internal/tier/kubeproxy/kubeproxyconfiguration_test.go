@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // A file that changes nothing, or sets a field that is set automatically for the test nodes, must get a clear error.
@@ -29,7 +29,7 @@ func TestChangesOfKubeProxyAreThoseThatAUserMayMake(t *testing.T) {
 }
 
 func TestTheDefaultModeDependsOnTheVersion(t *testing.T) {
-	for _, c := range [][3]string{{"", "v1.39.4", candidate.IPTables}, {"", "", candidate.IPTables}, {"", "v1.40.0-eksbuild.1", candidate.NFTables}, {candidate.IPTables, "v1.40.0", candidate.IPTables}} {
+	for _, c := range [][3]string{{"", "v1.39.4", environment.IPTables}, {"", "", environment.IPTables}, {"", "v1.40.0-eksbuild.1", environment.NFTables}, {environment.IPTables, "v1.40.0", environment.IPTables}} {
 		if got := (&KubeProxyConfiguration{Mode: c[0]}).ModeOf(c[1]); got != c[2] {
 			t.Errorf("mode %q in %q: %s, want %s", c[0], c[1], got, c[2])
 		}

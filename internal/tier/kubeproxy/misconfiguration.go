@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // Traffic holds the settings of kube-proxy that decide which traffic it treats as internal, masquerades, or serves on node ports.
@@ -26,26 +27,26 @@ type Traffic struct {
 
 // Misconfigurations returns the requirements that these settings violate, given the kube-proxy mode, the Service CIDRs and the nodes. podCIDRs
 // maps each node name to its spec.podCIDRs.
-func (t *Traffic) Misconfigurations(mode string, serviceCIDRs []netip.Prefix, nodes []candidate.Node, podCIDRs map[string][]string) (all []candidate.Misconfiguration) {
+func (t *Traffic) Misconfigurations(mode string, serviceCIDRs []netip.Prefix, nodes []candidate.Node, podCIDRs map[string][]string) (all []environment.Misconfiguration) {
 	for _, cidr := range serviceCIDRs {
 		// IPVS mode is exempt, because it uses local traffic detection only for masquerading.
-		if missing := t.whyPodsAreNotDetected(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != candidate.IPVS {
-			all = append(all, candidate.Misconfiguration{Requirement: spec.ProxyExternalLocalFromCluster, From: "pod", Explanation: "kube-proxy treats traffic from pods as external, because " + missing})
+		if missing := t.whyPodsAreNotDetected(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != environment.IPVS {
+			all = append(all, environment.Misconfiguration{Requirement: spec.ProxyExternalLocalFromCluster, From: "pod", Explanation: "kube-proxy treats traffic from pods as external, because " + missing})
 		}
 		for _, node := range nodes {
 			if a := firstAddressOfFamily(node.Addresses, cidr.Addr()); a.IsValid() && !t.servesNodePortsOn(a) {
-				all = append(all, candidate.Misconfiguration{Requirement: spec.ProxyNodePortReachable, Explanation: fmt.Sprintf(
+				all = append(all, environment.Misconfiguration{Requirement: spec.ProxyNodePortReachable, Explanation: fmt.Sprintf(
 					"kube-proxy's nodePortAddresses (%s) do not include %s, the address of node %s", strings.Join(t.NodePortAddresses, ", "), a, node.Name)})
 				break
 			}
 		}
 	}
-	section, masqueradeAll := candidate.IPTables, t.IPTables.MasqueradeAll // IPVS mode also uses iptables.masqueradeAll
-	if mode == candidate.NFTables {
-		section, masqueradeAll = candidate.NFTables, t.NFTables.MasqueradeAll
+	section, masqueradeAll := environment.IPTables, t.IPTables.MasqueradeAll // IPVS mode also uses iptables.masqueradeAll
+	if mode == environment.NFTables {
+		section, masqueradeAll = environment.NFTables, t.NFTables.MasqueradeAll
 	}
 	if masqueradeAll {
-		all = append(all, candidate.Misconfiguration{Requirement: spec.ProxyClientAddressKept, Explanation: "kube-proxy replaces every source IP, because " + section + ".masqueradeAll is true"})
+		all = append(all, environment.Misconfiguration{Requirement: spec.ProxyClientAddressKept, Explanation: "kube-proxy replaces every source IP, because " + section + ".masqueradeAll is true"})
 	}
 	return all
 }

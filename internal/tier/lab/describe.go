@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
@@ -56,7 +57,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.Components["proxy"] = "kube-proxy in " + l.Proxy.Mode + " mode"
 	d.ProxyMode = l.Proxy.Mode
 	d.Capabilities = append(d.Capabilities, spec.KubeProxy, spec.ProxyConfiguration, spec.ProxyMetrics)
-	if l.Proxy.Mode != candidate.IPVS {
+	if l.Proxy.Mode != environment.IPVS {
 		d.Capabilities = append(d.Capabilities, kubeproxy.ModeCapability(l.Proxy.Mode))
 	}
 	if dataplane.IPVSWorks() { // in any proxy mode, because a check can add a node that runs in IPVS mode

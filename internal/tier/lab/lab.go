@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
 	"github.com/service-conformance/conformance/internal/tier/lab/controlplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
@@ -116,7 +117,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	if err := process.SweepIn(os.TempDir()); err != nil {
 		return nil, fmt.Errorf("clean up after an earlier run: %w", err)
 	}
-	o.Proxy.Mode = cmp.Or(o.Proxy.Mode, candidate.DefaultProxyMode)
+	o.Proxy.Mode = cmp.Or(o.Proxy.Mode, environment.DefaultProxyMode)
 	surroundings, err := network.ParseSurroundings(o.Surroundings)
 	if err != nil {
 		return nil, err
@@ -200,7 +201,7 @@ func (l *Lab) Describe() candidate.Description {
 		d.Components["kube-apiserver"] = c
 	}
 	if l.Binaries.Servers.Replaced() {
-		d.Admission = &candidate.Admission{}
+		d.Admission = &environment.Admission{}
 	}
 	if f := l.Binaries.Servers.APIServerFlags; len(f) > 0 {
 		d.Components["kube-apiserver flags"] = strings.Join(f, " ")

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
@@ -19,12 +19,12 @@ var _ contract.Accountable = (*Lab)(nil)
 
 // CloseAndAccount implements contract.Accountable. It looks for leftover processes, files and cgroups. Network namespaces need no
 // check, because they vanish with their last process.
-func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue, error) {
+func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (environment.Residue, error) {
 	l.mu.Lock()
 	dir := l.Dir
 	l.mu.Unlock()
 	err := l.Close(ctx)
-	r := candidate.Residue{Looked: []string{"cgroups", "files", "processes"}}
+	r := environment.Residue{Looked: []string{"cgroups", "files", "processes"}}
 	for _, path := range network.Cgroups() {
 		r.Left = append(r.Left, "cgroup "+path)
 	}

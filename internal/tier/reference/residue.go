@@ -12,8 +12,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/reference/apiserver"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
@@ -22,8 +22,8 @@ var _ contract.Accountable = (*Reference)(nil)
 
 // CloseAndAccount implements contract.Accountable. It reports the objects that checks left behind in shared control planes, and
 // closes r. Exclusive control planes are not searched, because each is destroyed when its check ends.
-func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
-	found := candidate.Residue{Looked: []string{"Namespaces", "Nodes", "ServiceCIDRs"}}
+func (r *Reference) CloseAndAccount(ctx context.Context, run string) (environment.Residue, error) {
+	found := environment.Residue{Looked: []string{"Namespaces", "Nodes", "ServiceCIDRs"}}
 	r.mu.Lock()
 	servers := slices.Collect(maps.Values(r.shared))
 	own := map[string]bool{"ServiceCIDR kubernetes": true}

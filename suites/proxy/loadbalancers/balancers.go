@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -219,8 +220,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(testobjects.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 			}, spec.ProxyLoadBalancerClassIgnored)
 			check.Separately(func() {
-				Expect(check.Restricted(candidate.OverwrittenStatus), check.As("status.loadBalancer of a Service with loadBalancerClass %s, after an EndpointSlice is added", check.NoLoadBalancerClass).
-					Expected("as it was written").Observed("overwritten by a controller")).To(BeFalse(), candidate.OverwrittenStatus.Cause())
+				Expect(check.Restricted(environment.OverwrittenStatus), check.As("status.loadBalancer of a Service with loadBalancerClass %s, after an EndpointSlice is added", check.NoLoadBalancerClass).
+					Expected("as it was written").Observed("overwritten by a controller")).To(BeFalse(), environment.OverwrittenStatus.Cause())
 			}, spec.ProxyLoadBalancerClassIgnored)
 			kit.NeedBalancers(net) // if nothing provisions load balancers, end as skipped rather than passed
 		})

@@ -12,11 +12,12 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 func addIPVSNodeWithClient(ctx context.Context, net *check.Network, p candidate.ProxyConfiguration) (candidate.Node, candidate.Client) {
 	ginkgo.GinkgoHelper()
-	p.Mode = candidate.IPVS
+	p.Mode = environment.IPVS
 	node := net.AddNode(ctx, p)
 	return node, net.ClientPod(ctx, node.Name)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 var _ = ginkgo.Describe("node ports on loopback", func() {
@@ -21,7 +22,7 @@ var _ = ginkgo.Describe("node ports on loopback", func() {
 			if net.PrimaryFamily() != corev1.IPv4Protocol {
 				check.NeedOtherServiceCIDR("(IPv4)", "the check uses the IPv4 loopback address")
 			}
-			config := candidate.ProxyConfiguration{Mode: candidate.IPTables, NodePortAddresses: []string{"127.0.0.0/8"}}
+			config := candidate.ProxyConfiguration{Mode: environment.IPTables, NodePortAddresses: []string{"127.0.0.0/8"}}
 			expectNodePortsOnLoopback(ctx, net, config, kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP, corev1.ProtocolUDP)
 		})
 
@@ -41,7 +42,7 @@ var _ = ginkgo.Describe("node ports on loopback", func() {
 
 // nftablesLocalhostConfig returns an nftables mode configuration that serves node ports on both loopback and the primary node IP.
 func nftablesLocalhostConfig(net *check.Network) candidate.ProxyConfiguration {
-	config := candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: []string{"primary", "localhost"}}
+	config := candidate.ProxyConfiguration{Mode: environment.NFTables, NodePortAddresses: []string{"primary", "localhost"}}
 	if !net.OfVersion(">=1.38") { // the feature gate is on by default since 1.38
 		config.FeatureGates = map[string]bool{"KubeProxyNFTablesLocalhostNodePorts": true}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // expectAtMostOneSyncPerPeriod asserts that the proxy synced at most once per period between the two metrics snapshots.
@@ -41,7 +42,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 		func(ctx context.Context, net *check.Network) {
 			// With such a long syncPeriod, a proxy that defers changes to the periodic sync is clearly late.
 			const period, longSyncPeriod = 2 * time.Second, "10m"
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period.String(), SyncPeriod: longSyncPeriod})
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables, MinSyncPeriod: period.String(), SyncPeriod: longSyncPeriod})
 			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			var gaps []time.Duration
 			check.Deciding(func() {
@@ -57,7 +58,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 		check.Needs(spec.ProxyMetrics),
 		func(ctx context.Context, net *check.Network) {
 			const services, rounds, period = 25, 4, 3 * time.Second
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period.String()})
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables, MinSyncPeriod: period.String()})
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svcs, endpointSlices := make([]*corev1.Service, services), make([]*discoveryv1.EndpointSlice, services)
 			for i := range services {
@@ -94,7 +95,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			// Two syncs this far apart show that the proxy waits although minSyncPeriod is 0s. The value is just below the default minSyncPeriod of 1s.
 			const noticeableDelay = 900 * time.Millisecond
 			start := func(name, period string, changes int, stopEarly time.Duration) *endpointChangeSeries {
-				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period}).Name
+				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables, MinSyncPeriod: period}).Name
 				return &endpointChangeSeries{
 					switchableService: createSwitchableService(ctx, net, name), node: node, changeCount: changes, timeout: check.ConvergenceBound,
 					stopEarly: func(gap time.Duration) bool { return gap < stopEarly },
@@ -129,8 +130,8 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 	check.It(spec.ProxySyncConfigurable, "uses the minSyncPeriod from each node's own configuration file", check.OwnNodes(2), check.Needs(spec.ProxyMetrics), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const slow, changes = 5 * time.Second, 10
-			slowly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: slow.String(), SyncPeriod: "20s"})
-			quickly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: "200ms", SyncPeriod: "20s"})
+			slowly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables, MinSyncPeriod: slow.String(), SyncPeriod: "20s"})
+			quickly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables, MinSyncPeriod: "200ms", SyncPeriod: "20s"})
 			s := createSwitchableServiceAndWait(ctx, net, "app", slowly.Name, quickly.Name)
 			before := scrapeMetrics(ctx, net, slowly.Name)
 			s.measureSyncIntervals(ctx, quickly.Name, changes, check.ConvergenceBound)

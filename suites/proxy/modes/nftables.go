@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 var _ = ginkgo.Describe("the nftables mode", func() {
@@ -36,7 +37,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 
 	check.It(spec.ProxyNftablesFailedUpdateFull, "restores all Services after the next change when its nftables table is deleted",
 		func(ctx context.Context, net *check.Network) {
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.NFTables, SyncPeriod: shortSyncPeriod.String()})
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.NFTables, SyncPeriod: shortSyncPeriod.String()})
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 			served := func(svc *corev1.Service) []check.Case {
 				each := check.AnsweredByEach(pods...)
@@ -94,8 +95,8 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 				}
 				net.Expect(ctx, what, cases...)
 			}
-			serves("a node is added whose proxy has nodePortAddresses unset", candidate.ProxyConfiguration{Mode: candidate.NFTables}, kit.TurnedAway())
-			serves("a node is added whose proxy has nodePortAddresses covering all addresses", candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: kit.Everywhere},
+			serves("a node is added whose proxy has nodePortAddresses unset", candidate.ProxyConfiguration{Mode: environment.NFTables}, kit.TurnedAway())
+			serves("a node is added whose proxy has nodePortAddresses covering all addresses", candidate.ProxyConfiguration{Mode: environment.NFTables, NodePortAddresses: kit.Everywhere},
 				check.AnsweredByEach(pods...))
 		})
 })

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
@@ -38,7 +39,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 
 	check.It(spec.ProxyHealthz, "returns 503 from /healthz while the proxy cannot apply a change, and 200 once it can", check.Needs(spec.NFTablesMode),
 		func(ctx context.Context, net *check.Network) {
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.NFTables, SyncPeriod: shortSyncPeriod.String()})
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.NFTables, SyncPeriod: shortSyncPeriod.String()})
 			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			healthz := func(code int) check.Case { return kit.HealthOf(net, node, code, code)[0] }
 			net.Expect(ctx, "the Service is created", healthz(http.StatusOK))

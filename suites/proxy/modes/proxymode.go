@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // unusedCIDRs are documentation ranges, in which no node has an address (RFC 5737, RFC 3849).
@@ -24,19 +25,19 @@ const nftablesVersions = ">=1.31"
 // currentAndOtherMode returns nftables and iptables if the cluster's regular nodes use nftables mode, and iptables and nftables otherwise.
 func currentAndOtherMode(net *check.Network) (current, other string) {
 	if net.Has(spec.NFTablesMode) {
-		return candidate.NFTables, candidate.IPTables
+		return environment.NFTables, environment.IPTables
 	}
-	return candidate.IPTables, candidate.NFTables
+	return environment.IPTables, environment.NFTables
 }
 
 var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
-	for _, mode := range candidate.ProxyModes {
+	for _, mode := range environment.ProxyModes {
 		var needs []spec.Capability
 		versions := ""
 		switch mode {
-		case candidate.IPVS:
+		case environment.IPVS:
 			needs = append(needs, spec.IPVS)
-		case candidate.NFTables:
+		case environment.NFTables:
 			versions = nftablesVersions
 		}
 		check.It(spec.ProxyModeConfigured, "serves traffic in "+mode+" mode when the configuration selects that mode", check.Needs(needs...), check.Versions(versions),

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // createStableServices creates Services of several kinds that the check never changes. The cases in all probe each Service through the first node.
@@ -76,7 +77,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 
 	check.It(spec.ProxyPartialSyncComplete, "routes traffic the same after partial syncs as a newly started proxy does", check.OwnNodes(2), check.Needs(spec.ProxyConfiguration), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables})
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables})
 			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			pods := net.Backends(ctx, "quiet", net.Node(0), net.Node(1))
 			stays := net.Expose(ctx, kit.Exposed("quiet", kit.OnNodePorts()))
@@ -98,7 +99,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 			net.UpdateSlice(ctx, slice)
 			gone := kit.NotBy(pods...)
 			net.Expect(ctx, "one Service is updated, one is deleted, and one loses an endpoint", paths(node, gone, kit.OnlyBy(2, pods[1]))...)
-			fresh := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables}) // its proxy starts with a full sync
+			fresh := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables}) // its proxy starts with a full sync
 			net.Expect(ctx, "another proxy starts", append(paths(fresh, gone, kit.OnlyBy(2, pods[1])), paths(node, gone, kit.OnlyBy(2, pods[1]))...)...)
 		})
 })
@@ -109,7 +110,7 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 		func(ctx context.Context, net *check.Network) {
 			// This check provokes a failed restore by flushing the rules long before the next periodic sync. The next partial sync then
 			// fails, because it refers to the flushed rules of other Services. The sync after that is a full one.
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: "10m"})
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables, SyncPeriod: "10m"})
 			other := createSwitchableServiceAndWait(ctx, net, "other", node.Name)
 			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			s.switchEndpointAndWait(ctx, node.Name, check.ConvergenceBound)

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // shortSyncPeriod is the syncPeriod for checks that tamper with a node's rules. ruleRepairTimeout, half the default syncPeriod, is how long the proxy has
@@ -30,7 +31,7 @@ type idleNode struct {
 
 func newIdleNode(ctx context.Context, net *check.Network) *idleNode {
 	ginkgo.GinkgoHelper()
-	node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: shortSyncPeriod.String()})
+	node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: environment.IPTables, SyncPeriod: shortSyncPeriod.String()})
 	pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 	svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 	trafficCases := slices.Concat(

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 // startProxyWithoutIPVS starts a proxy in ipvs mode on a node without IPVS. It returns the node, and a case that connects from the node to a Service.
@@ -23,7 +24,7 @@ func startProxyWithoutIPVS(ctx context.Context, net *check.Network) (candidate.N
 	there := call
 	there.From = check.Host(net.Node(0))
 	net.Expect(ctx, "the Service is created", there)
-	check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{Mode: candidate.IPVS, WithoutIPVS: true}))
+	check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{Mode: environment.IPVS, WithoutIPVS: true}))
 	return node, call
 }
 

@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -207,7 +207,7 @@ func resolveProxyMode(n *v1alpha4.Networking, patches Patches) error {
 	if mode := patches.Text(KubeProxyConfiguration, "mode"); mode != "" {
 		n.KubeProxyMode = v1alpha4.ProxyMode(mode)
 	}
-	if err := candidate.CheckProxyMode(string(n.KubeProxyMode)); err != nil {
+	if err := environment.CheckProxyMode(string(n.KubeProxyMode)); err != nil {
 		return fmt.Errorf("networking.kubeProxyMode: %w, or none to omit kube-proxy", err)
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/lab/controlplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
@@ -362,10 +363,10 @@ func (s *Parts) checkProxyConfigurable(p candidate.ProxyConfiguration) error {
 		return candidate.Unavailable("the check needs nodes whose kernel lacks IPVS")
 	}
 	if p.Mode != "" {
-		if err := CheckPrograms(ProxyOptions{Mode: p.Mode}); err != nil && p.Mode != candidate.IPVS {
+		if err := CheckPrograms(ProxyOptions{Mode: p.Mode}); err != nil && p.Mode != environment.IPVS {
 			return candidate.Unavailable("%v", err)
 		}
-		if p.Mode == candidate.NFTables && !nftablesWorks() {
+		if p.Mode == environment.NFTables && !nftablesWorks() {
 			return candidate.Unavailable("the nodes' kernel does not support nftables for IPv4")
 		}
 	}

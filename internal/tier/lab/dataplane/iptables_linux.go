@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
@@ -40,7 +40,7 @@ func prepareProxySearchPath(d *process.RunDir) (string, error) {
 // checkNATTableAvailable returns an error if kube-proxy needs iptables, but no iptables backend has a nat table. In IPVS mode,
 // kube-proxy would start anyway, and forward traffic without masquerading it.
 func checkNATTableAvailable(o ProxyOptions, backends ...func() bool) error {
-	if o.Command != "" || o.Mode == candidate.NFTables || slices.ContainsFunc(backends, func(works func() bool) bool { return works() }) {
+	if o.Command != "" || o.Mode == environment.NFTables || slices.ContainsFunc(backends, func(works func() bool) bool { return works() }) {
 		return nil
 	}
 	return fmt.Errorf("kube-proxy in %s mode needs the nat table of iptables, which this kernel lacks; use one with CONFIG_NF_TABLES_IPV4 or CONFIG_IP_NF_NAT", o.Mode)

@@ -3,7 +3,7 @@ package dataplane
 import (
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 func TestAKernelWithoutNATIsRefusedOnlyIfKubeProxyNeedsIt(t *testing.T) {
@@ -11,10 +11,10 @@ func TestAKernelWithoutNATIsRefusedOnlyIfKubeProxyNeedsIt(t *testing.T) {
 		proxy           ProxyOptions
 		legacy, refused bool
 	}{
-		{proxy: ProxyOptions{Mode: candidate.IPVS}, refused: true},
-		{proxy: ProxyOptions{Mode: candidate.IPTables}, refused: true},
-		{proxy: ProxyOptions{Mode: candidate.IPVS}, legacy: true},
-		{proxy: ProxyOptions{Mode: candidate.NFTables}},
+		{proxy: ProxyOptions{Mode: environment.IPVS}, refused: true},
+		{proxy: ProxyOptions{Mode: environment.IPTables}, refused: true},
+		{proxy: ProxyOptions{Mode: environment.IPVS}, legacy: true},
+		{proxy: ProxyOptions{Mode: environment.NFTables}},
 		{proxy: ProxyOptions{Command: "another-proxy"}},
 	} {
 		if err := checkNATTableAvailable(c.proxy, func() bool { return false }, func() bool { return c.legacy }); (err != nil) != c.refused {

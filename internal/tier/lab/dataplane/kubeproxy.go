@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/kubeproxy"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
@@ -58,15 +59,15 @@ func (o ProxyOptions) CheckPodInterfaces() error {
 
 // NeedsGuest reports whether this proxy cannot run on the host's kernel, and so needs a User-mode Linux guest.
 func (o ProxyOptions) NeedsGuest() bool {
-	return isolation.NeedsGuest(o.UsesIPVS || o.Mode == candidate.IPVS)
+	return isolation.NeedsGuest(o.UsesIPVS || o.Mode == environment.IPVS)
 }
 
 // programsByProxyMode maps each of candidate.ProxyModes to the programs that kube-proxy calls in that mode, and each program to its Debian package.
 // Programs that every mode needs are omitted.
 var programsByProxyMode = map[string]map[string]string{
-	candidate.IPTables: {"iptables": "iptables", "iptables-restore": "iptables", "ip6tables": "iptables"},
-	candidate.NFTables: {"nft": "nftables"},
-	candidate.IPVS:     {"iptables": "iptables", "iptables-restore": "iptables", "ipset": "ipset", "ipvsadm": "ipvsadm"},
+	environment.IPTables: {"iptables": "iptables", "iptables-restore": "iptables", "ip6tables": "iptables"},
+	environment.NFTables: {"nft": "nftables"},
+	environment.IPVS:     {"iptables": "iptables", "iptables-restore": "iptables", "ipset": "ipset", "ipvsadm": "ipvsadm"},
 }
 
 // CheckPrograms returns an error if a program that kube-proxy calls is not installed.
@@ -154,7 +155,7 @@ func expandProxyCommand(command, node, kubeconfig, cgroup string, pods []netip.P
 
 // NodesWork returns nil if the current user can run nodes with this proxy here, and otherwise the reason.
 func NodesWork(o ProxyOptions) error {
-	o.Mode = cmp.Or(o.Mode, candidate.DefaultProxyMode)
+	o.Mode = cmp.Or(o.Mode, environment.DefaultProxyMode)
 	if !o.NeedsGuest() {
 		if err := isolation.Works(); err != nil {
 			return err
@@ -165,5 +166,5 @@ func NodesWork(o ProxyOptions) error {
 
 // IPVSWorks reports whether the kernel has IPVS and the programs that kube-proxy calls in ipvs mode are installed.
 func IPVSWorks() bool {
-	return isolation.KernelHasIPVS() && CheckPrograms(ProxyOptions{Mode: candidate.IPVS}) == nil
+	return isolation.KernelHasIPVS() && CheckPrograms(ProxyOptions{Mode: environment.IPVS}) == nil
 }

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/internal/testutil/fakes"
-
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
+	"github.com/service-conformance/conformance/internal/testutil/fakes"
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
 )
 
@@ -81,10 +81,10 @@ func TestAModeWhoseProgramsAreMissingSaysWhatToInstall(t *testing.T) {
 }
 
 func TestNeedsGuest(t *testing.T) {
-	if (ProxyOptions{Mode: candidate.NFTables}).NeedsGuest() {
+	if (ProxyOptions{Mode: environment.NFTables}).NeedsGuest() {
 		t.Error("a proxy without IPVS runs on any kernel")
 	}
-	if of, command := (ProxyOptions{Mode: candidate.IPVS}).NeedsGuest(), (ProxyOptions{Command: "x", UsesIPVS: true}).NeedsGuest(); of != command {
+	if of, command := (ProxyOptions{Mode: environment.IPVS}).NeedsGuest(), (ProxyOptions{Command: "x", UsesIPVS: true}).NeedsGuest(); of != command {
 		t.Errorf("mode ipvs needs a guest: %v; another program that uses IPVS: %v", of, command)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
@@ -36,7 +36,7 @@ var preReleasePattern = regexp.MustCompile(`-(alpha|beta|rc)\.(0|[1-9][0-9]*)\b`
 
 // parseVendorVersion parses a Kubernetes version. It keeps a pre-release suffix, and drops a vendor's suffix.
 func parseVendorVersion(text string) (Version, error) {
-	v, err := spec.ParseVersion(text)
+	v, err := kubeversion.Parse(text)
 	return Version{Minor: v.Minor, Patch: v.Patch, Pre: preReleasePattern.FindString(text)}, err
 }
 

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
 	"github.com/service-conformance/conformance/internal/tier/lab"
 	"github.com/service-conformance/conformance/internal/tier/lab/controlplane"
@@ -183,7 +184,7 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 	}
 
 	var withoutNodes error
-	o.Proxy.Mode = cmp.Or(o.Proxy.Mode, candidate.DefaultProxyMode)
+	o.Proxy.Mode = cmp.Or(o.Proxy.Mode, environment.DefaultProxyMode)
 	switch {
 	case o.Nodes < 0 || o.Nodes > MaxNodes:
 		return nil, fmt.Errorf("the number of nodes must be between 0 and %d; got %d", MaxNodes, o.Nodes)

@@ -34,6 +34,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/reference/service"
 	"github.com/service-conformance/conformance/internal/tier/reference/variant"
 	"github.com/service-conformance/conformance/internal/tier/reference/workload"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // DefaultVersion is the Kubernetes version that the server says it is when none is asked for.
@@ -149,11 +150,11 @@ const oldestMinor = 25
 
 // MinorVersion reads the 37 of "v1.37.1".
 func MinorVersion(version string) (int, error) {
-	v, err := spec.ParseVersion(version)
+	v, err := kubeversion.Parse(version)
 	if err != nil {
 		return 0, err
 	}
-	_, newest := spec.SupportedRange()
+	_, newest := kubeversion.SupportedRange()
 	if v.Minor < oldestMinor || v.Minor > newest.Minor {
 		return 0, fmt.Errorf("the reference does not know the rules of Kubernetes %s: it follows v1.%d to v1.%d", version, oldestMinor, newest.Minor)
 	}

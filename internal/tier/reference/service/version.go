@@ -3,6 +3,7 @@ package service
 import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/reference/rulebook"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 // version is the minor version of Kubernetes 1 whose rules are followed.
@@ -15,7 +16,7 @@ func parseVersion(s string) (version, error) {
 	if s == "" {
 		return newest, nil
 	}
-	v, err := spec.ParseVersion(s)
+	v, err := kubeversion.Parse(s)
 	return version(v.Minor), err
 }
 

@@ -1,4 +1,6 @@
-package candidate
+// Package environment describes what a run finds out about the cluster under test, or is told of it: admission control, shared ranges,
+// proxy settings and leftovers. Only the built-in tiers fill these in.
+package environment
 
 import (
 	"fmt"

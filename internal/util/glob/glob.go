@@ -1,11 +1,12 @@
-package spec
+// Package glob matches names against the patterns of --focus, --skip and expectations files.
+package glob
 
 import "unicode/utf8"
 
-// Glob turns a pattern into a predicate on names, such as IDs and names of checks. In a pattern "*" stands for any text and "?" for
+// Compile turns a pattern into a predicate on names, such as IDs and names of checks. In a pattern "*" stands for any text and "?" for
 // any one character. All other characters stand for themselves. The pattern must match the whole name. Unlike path.Match, "*"
 // also stands for slashes, which names of checks contain (CIDRs).
-func Glob(pattern string) (matches func(name string) bool) {
+func Compile(pattern string) (matches func(name string) bool) {
 	return func(name string) bool { return globMatches(pattern, name) }
 }
 

@@ -1,4 +1,4 @@
-package candidate
+package environment
 
 // Restriction is a limit that a cluster's admission control or controllers put on checks. Only the cases that it affects are left out.
 type Restriction string
@@ -25,9 +25,6 @@ func (r Restriction) Cases() string { return restrictionTexts[r].cases }
 
 // Cause describes the behavior of the cluster that causes the restriction.
 func (r Restriction) Cause() string { return restrictionTexts[r].cause }
-
-// Err returns the *UnavailableError for a request that the restriction rules out.
-func (r Restriction) Err() error { return &UnavailableError{Reason: r.Cause(), Restriction: r} }
 
 // Restricts reports whether the cluster has the restriction r.
 func (a *Admission) Restricts(r Restriction) bool { return a != nil && a.Restrictions[r] != "" }

@@ -1,4 +1,4 @@
-package spec
+package kubeversion
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ func TestVersionWarning(t *testing.T) {
 	for version, want := range map[string]string{
 		"v1.27.16-eks-1": "predates", "v1.28.0": "", "v1.37.99+k3s1": "", "v1.38.0-rc.0": "", "v1.99.0-alpha.1": "newer release", "v1.27.3_acme.0": "predates", "devel": "cannot be determined", "": "",
 	} {
-		if got := VersionWarning(version); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := Warning(version); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("VersionWarning(%q) = %q, want %q", version, got, want)
 		}
 	}

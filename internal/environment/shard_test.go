@@ -1,4 +1,4 @@
-package candidate_test
+package environment_test
 
 import (
 	"net/netip"
@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 func TestSharesOfShardsArePartsOfTheWhole(t *testing.T) {
@@ -15,7 +15,7 @@ func TestSharesOfShardsArePartsOfTheWhole(t *testing.T) {
 		n, of := rapid.IntRange(0, 1000).Draw(t, "n"), rapid.IntRange(1, 60).Draw(t, "of")
 		next := 0
 		for i := 1; i <= of; i++ {
-			first, size := candidate.Shard{i, of}.Share(n)
+			first, size := environment.Shard{i, of}.Share(n)
 			if first != next || size < n/of || size > n/of+1 {
 				t.Fatalf("shard %d of %d has %d of %d numbers from %d on, the one before ends at %d", i, of, size, n, first, next)
 			}
@@ -25,7 +25,7 @@ func TestSharesOfShardsArePartsOfTheWhole(t *testing.T) {
 			t.Fatalf("%d shards have %d of %d numbers", of, next, n)
 		}
 	})
-	if first, size := (candidate.Shard{}).Share(7); first != 0 || size != 7 {
+	if first, size := (environment.Shard{}).Share(7); first != 0 || size != 7 {
 		t.Errorf("a run that is not divided has %d numbers from %d on", size, first)
 	}
 }
@@ -35,7 +35,7 @@ func TestExternalAddressesOfShardsDiffer(t *testing.T) {
 	taken := map[netip.Addr]int{}
 	for i := 1; i <= of; i++ {
 		var e contract.ExternalAddresses
-		e.Among(candidate.Shard{i, of})
+		e.Among(environment.Shard{i, of})
 		for range leases {
 			for _, a := range e.Take() {
 				if by, before := taken[a]; before {

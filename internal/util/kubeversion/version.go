@@ -1,8 +1,8 @@
-package spec
+// Package kubeversion parses Kubernetes versions and constraints on them, and knows which versions the suite supports.
+package kubeversion
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/blang/semver/v4"
@@ -14,8 +14,8 @@ type Version struct{ Minor, Patch int }
 // maxVersionPart is the largest accepted minor or patch number. A larger one is assumed to be a typo.
 const maxVersionPart = 9999
 
-// ParseVersion parses "v1.37.1", "1.37" and versions with a vendor's suffix ("v1.37.1-gke.100", "v1.37.1+k3s1").
-func ParseVersion(text string) (Version, error) {
+// Parse parses "v1.37.1", "1.37" and versions with a vendor's suffix ("v1.37.1-gke.100", "v1.37.1+k3s1").
+func Parse(text string) (Version, error) {
 	v, err := semver.ParseTolerant(text)
 	if err != nil || v.Major != 1 || v.Minor > maxVersionPart || v.Patch > maxVersionPart {
 		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as v1.37.1", text)
@@ -25,16 +25,14 @@ func ParseVersion(text string) (Version, error) {
 
 func (v Version) String() string { return fmt.Sprintf("v1.%d.%d", v.Minor, v.Patch) }
 
-var leadingVersionPattern = regexp.MustCompile(`^v?[0-9]+(\.[0-9]+){1,2}`)
-
 // leadingVersion parses the numbers at the start of text, and ignores any vendor or pre-release suffix. So v1.34.0-rc.1 counts as 1.34.0.
 func leadingVersion(text string) (semver.Version, error) {
 	return semver.ParseTolerant(leadingVersionPattern.FindString(strings.TrimSpace(text)))
 }
 
-// ServerVersion returns the Kubernetes version of a server from the fields of its /version. That is gitVersion if it
+// OfServer returns the Kubernetes version of a server from the fields of its /version. That is gitVersion if it
 // starts with a Kubernetes release, or else major and minor, or else "unknown".
-func ServerVersion(gitVersion, major, minor string) string {
+func OfServer(gitVersion, major, minor string) string {
 	if v, err := leadingVersion(gitVersion); err == nil && v.Major == 1 {
 		return gitVersion
 	}
@@ -44,8 +42,8 @@ func ServerVersion(gitVersion, major, minor string) string {
 	return "unknown"
 }
 
-// UnreadableVersion reports whether text is not empty but cannot be parsed as a version.
-func UnreadableVersion(text string) bool {
+// Unreadable reports whether text is not empty but cannot be parsed as a version.
+func Unreadable(text string) bool {
 	_, err := leadingVersion(text)
 	return text != "" && err != nil
 }

@@ -1,4 +1,4 @@
-package spec
+package glob
 
 import (
 	"regexp"
@@ -23,7 +23,7 @@ func TestGlob(t *testing.T) {
 		{"[a]", "a", false},
 		{"upper", "upper-band", false},
 	} {
-		if got := Glob(c.pattern)(c.name); got != c.want {
+		if got := Compile(c.pattern)(c.name); got != c.want {
 			t.Errorf("%q matches %q: %t, want %t", c.pattern, c.name, got, c.want)
 		}
 	}
@@ -35,12 +35,12 @@ func FuzzGlob(f *testing.F) {
 	f.Add("*a?b*ab", "aaäbaab")
 	f.Add("*a*b", "abba")
 	f.Fuzz(func(t *testing.T, pattern, name string) {
-		got := Glob(pattern)(name) // must not panic
+		got := Compile(pattern)(name) // must not panic
 		expression, err := regexp.Compile("(?s)^" + strings.NewReplacer(`\*`, ".*", `\?`, ".").Replace(regexp.QuoteMeta(pattern)) + "$")
 		if err == nil && utf8.ValidString(name) && got != expression.MatchString(name) {
 			t.Errorf("%q matches %q: %t, unlike %s", pattern, name, got, expression)
 		}
-		if utf8.ValidString(name) && !(Glob(name)(name) && Glob("*"+name)(name)) {
+		if utf8.ValidString(name) && !(Compile(name)(name) && Compile("*"+name)(name)) {
 			t.Errorf("%q does not match itself", name)
 		}
 	})

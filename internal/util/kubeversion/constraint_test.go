@@ -1,4 +1,4 @@
-package spec
+package kubeversion
 
 import (
 	"fmt"
@@ -25,7 +25,7 @@ func TestParseVersions(t *testing.T) {
 		// What cannot be read is judged rather than skipped.
 		{">=1.34", []string{"", "latest", "v1.x"}, nil},
 	} {
-		admits, err := ParseVersions(test.constraint)
+		admits, err := ParseConstraint(test.constraint)
 		if err != nil {
 			t.Errorf("%q: %v", test.constraint, err)
 			continue
@@ -45,7 +45,7 @@ func TestParseVersions(t *testing.T) {
 
 func TestParseVersionsRefuses(t *testing.T) {
 	for _, constraint := range []string{" ", "new", ">=", "1.33 or so", ">>1.33", ">=1.x.y.z", ">=1.33 &&", "|| >=1.33", "=>1.33", "<1.31||>=1.36"} {
-		if admits, err := ParseVersions(constraint); err == nil || admits != nil {
+		if admits, err := ParseConstraint(constraint); err == nil || admits != nil {
 			t.Errorf("%q is accepted", constraint)
 		}
 	}
@@ -61,14 +61,14 @@ func TestParseVersionsRange(t *testing.T) {
 		suffix := rapid.SampledFrom([]string{"", "-alpha.0", "-rc.1.7+deadbeef", "+vendor.1"}).Draw(t, "suffix")
 		version := fmt.Sprintf("v1.%d.%d%s", minor, patch, suffix)
 
-		inside, err := ParseVersions(fmt.Sprintf(">=1.%d <1.%d", low, high))
+		inside, err := ParseConstraint(fmt.Sprintf(">=1.%d <1.%d", low, high))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, want := inside(version), low <= minor && minor < high; got != want {
 			t.Fatalf("admits %s = %v, want %v", version, got, want)
 		}
-		outside, err := ParseVersions(fmt.Sprintf("<1.%d || >=1.%d", low, high))
+		outside, err := ParseConstraint(fmt.Sprintf("<1.%d || >=1.%d", low, high))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func FuzzParseVersions(f *testing.F) {
 	}
 	f.Add(">=1.33", "v1.34.0-alpha.1+meta")
 	f.Fuzz(func(t *testing.T, constraint, version string) {
-		admits, err := ParseVersions(constraint)
+		admits, err := ParseConstraint(constraint)
 		if (err == nil) == (admits == nil) {
 			t.Fatalf("%q: predicate %v, error %v", constraint, admits != nil, err)
 		}

@@ -1,4 +1,4 @@
-package spec
+package kubeversion
 
 import (
 	"fmt"
@@ -16,19 +16,19 @@ func SupportedRange() (oldest, newest Version) {
 // is newer than that. Otherwise it returns "".
 func NewerThanSupported(version string) string {
 	newest := releases.Newest().Minor
-	if v, err := ParseVersion(leadingVersionPattern.FindString(version)); err != nil || v.Minor <= newest {
+	if v, err := Parse(leadingVersionPattern.FindString(version)); err != nil || v.Minor <= newest {
 		return ""
 	}
 	return fmt.Sprintf("1.%d", newest)
 }
 
-// VersionWarning returns a warning if a Kubernetes version, such as "v1.27.3-gke.100", is outside SupportedRange or
+// Warning returns a warning if a Kubernetes version, such as "v1.27.3-gke.100", is outside SupportedRange or
 // cannot be read. Otherwise it returns "".
-func VersionWarning(version string) string {
-	if UnreadableVersion(version) {
+func Warning(version string) string {
+	if Unreadable(version) {
 		return "the Kubernetes version cannot be determined, so checks that depend on it are not tested; the API server's /version must give a release such as v1.37.1"
 	}
-	v, err := ParseVersion(leadingVersionPattern.FindString(version))
+	v, err := Parse(leadingVersionPattern.FindString(version))
 	oldest, newest := SupportedRange()
 	if err != nil || v.Minor >= oldest.Minor && v.Minor <= newest.Minor {
 		return ""
