@@ -2,7 +2,7 @@ package check
 
 import "math"
 
-// FalseAlarm bounds the probability that a statistical demand fails on an implementation that is right.
+// FalseAlarm bounds the probability that a statistical assertion fails on a correct implementation.
 const FalseAlarm = 1e-9
 
 // TrialsUntil returns the smallest number of independent trials after which an event of probability p (0 < p <= 1) has

@@ -148,7 +148,7 @@ func makeLoadBalancer(d *draft) {
 	d.Type, d.Ingress = corev1.ServiceTypeLoadBalancer, []scenario.Ingress{{}}
 }
 
-// Scenario builds the class's scenario. Each state also probes the addresses that it has just removed from the Service.
+// Scenario returns the scenario that tests the class. After each update, it also probes the Service's previous addresses, to find stale ones.
 func (c *Class) Scenario() (s scenario.Scenario) {
 	for i, set := range c.states {
 		d, _ := chosenValues{}.draft(nil)
