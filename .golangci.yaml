@@ -51,7 +51,7 @@ linters:
         spec:
           list-mode: lax
           files: ["**/framework/spec/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/releases]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util, github.com/service-conformance/conformance/internal/catalogue/deviation, github.com/service-conformance/conformance/internal/catalogue/provenance]
           deny: &everything
             - {pkg: github.com/service-conformance/conformance/framework, desc: imports run one way, see docs/contributing/architecture.md}
             - {pkg: github.com/service-conformance/conformance/internal, desc: imports run one way, see docs/contributing/architecture.md}
@@ -59,7 +59,7 @@ linters:
         candidate:
           list-mode: lax
           files: ["**/framework/candidate/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/util, github.com/service-conformance/conformance/internal/testutil/leaktest]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/environment, github.com/service-conformance/conformance/internal/util, github.com/service-conformance/conformance/internal/testutil/leaktest]
           deny: *everything
         # From the lowest layer. Of framework/, internal/ imports only spec, candidate, check and the allocator's contract.
         util:
@@ -68,10 +68,19 @@ linters:
           allow:
             - github.com/service-conformance/conformance/internal/util
           deny: *everything
+        environment:
+          list-mode: lax
+          files: ["**/internal/environment/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/internal/util
+          deny: *everything
         catalogue-and-contract:
           list-mode: lax
           files: ["**/internal/catalogue/**", "**/internal/contract/**", "!$test"]
           allow:
+            - github.com/service-conformance/conformance/internal/environment
+            - github.com/service-conformance/conformance/internal/catalogue
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
@@ -84,6 +93,7 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
           deny: *everything
@@ -95,20 +105,23 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/model
           deny: *everything
         check:
           list-mode: lax
-          files: ["**/framework/check/**", "!$test"]
+          files: ["**/framework/check/**", "**/internal/check/**", "!$test"]
           allow:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/check
             - github.com/service-conformance/conformance/framework/check
           deny: *everything
         tier:
@@ -119,6 +132,7 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/framework/reference/allocator
             - github.com/service-conformance/conformance/internal/tier
@@ -131,9 +145,11 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/check
             - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/engine
           deny: *everything
@@ -145,6 +161,7 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model/bands
@@ -158,9 +175,11 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/check
             - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/tier
             - github.com/service-conformance/conformance/internal/report
@@ -174,9 +193,11 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/check
             - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/tier/reference
             - github.com/service-conformance/conformance/internal/report
@@ -201,9 +222,11 @@ linters:
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/check
             - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/internal/engine
             - github.com/service-conformance/conformance/suites/

@@ -48,8 +48,8 @@
 //
 // # Running checks
 //
-// [All] lists the declarations. Package runner configures a run with a [Setup], whose [Sink] receives each [Result]. Package report
-// turns the results into verdicts and an exit code.
+// Package gotest runs the checks and reports their results. In a Ginkgo suite of your own, call [Configure] with a [Setup], whose Sink
+// receives each [Result].
 //
 // To read the implementation, start with declare.go and run.go. A traffic assertion then goes through paths.go, expect.go,
 // ledger.go and outcomes.go. docs/contributing/write-a-check.md is a step-by-step guide.
