@@ -80,7 +80,7 @@ func (cp *ControlPlane) noteDisturbance() {
 		r.unknown = *cp.others.StuckDeletionMessage.Load()
 	}
 	if (r.disturbed != "" || r.unknown != "") && !r.confirmed {
-		r.findings = append(r.findings, cp.duplicateFindings()...)
+		r.failures = append(r.failures, cp.duplicateFindings()...)
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *running) noteGoroutineFailure() {
 }
 
 func (r *running) dropUnconfirmed() {
-	r.findings = slices.DeleteFunc(r.findings, func(f Finding) bool { return !f.confirmed })
+	r.failures = slices.DeleteFunc(r.failures, func(f Finding) bool { return !f.confirmed })
 }
 
 // candidateWithFewerNodes wraps a candidate and hides the capabilities that need more nodes than are available, as when some are drained.

@@ -137,14 +137,14 @@ func (r *running) blameDuplicates(end result.Outcome) result.Outcome {
 	if r.cp == nil {
 		return end
 	}
-	for i := range r.findings {
-		if f, ok := r.cp.duplicateBehind(r.findings[i].Requirement, r.findings[i].Observations); ok {
-			r.findings[i], r.stoppedEarly = f, true
+	for i := range r.failures {
+		if f, ok := r.cp.duplicateBehind(r.failures[i].Requirement, r.failures[i].Observations); ok {
+			r.failures[i], r.stoppedEarly = f, true
 		}
 	}
 	if ids := r.requirementsUnderTest(); end.State == verdict.Violated && len(ids) > 0 {
 		if f, ok := r.cp.duplicateBehind(ids[0], r.cases); ok {
-			r.findings, r.stoppedEarly = append(r.findings, f), true
+			r.failures, r.stoppedEarly = append(r.failures, f), true
 			return result.Outcome{State: verdict.Held}
 		}
 	}

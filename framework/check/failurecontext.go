@@ -21,8 +21,8 @@ func (r *running) addFailureContext(failures []result.Outcome) {
 		o := &failures[i]
 		o.Observations = limitCases(o.Observations)
 		r.addCheckFacts(o)
-		if k := slices.IndexFunc(r.findings, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {
-			o.Context = r.findings[k].Context
+		if k := slices.IndexFunc(r.failures, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {
+			o.Context = r.failures[k].Context
 		}
 		switch {
 		case o.Context != nil || r.cp == nil:

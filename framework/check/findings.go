@@ -159,7 +159,7 @@ func FailWith(othersMet bool, findings ...Finding) {
 	if current == nil {
 		ginkgo.Fail(findingsText(findings))
 	}
-	current.findings, current.diagnosed = append(current.findings, findings...), true
+	current.failures, current.diagnosed = append(current.failures, findings...), true
 	current.stoppedEarly = !othersMet
 	current.finish()
 }
@@ -184,7 +184,7 @@ func findingsText(findings []Finding) string {
 func (r *running) addFindingsToFailure(failure *result.Failure) {
 	var commands []string
 	failure.Uses = nil
-	for _, f := range firstFindingPerRequirement(r.findings) {
+	for _, f := range firstFindingPerRequirement(r.failures) {
 		commands = append(commands, f.Commands...)
 		if r.diagnosed || slices.ContainsFunc(f.Observations, func(c verdict.Case) bool { return c.Client.Kind != "" }) {
 			failure.Uses = append(failure.Uses, f.Uses)

@@ -39,8 +39,8 @@ type ledger struct {
 	hadEnvironmentError bool
 	// stoppedEarly is set if FailWith ended the check before it had tested its declared requirements.
 	stoppedEarly bool
-	// findings are failures after which the check went on.
-	findings []Finding
+	// failures are failures after which the check went on.
+	failures []Finding
 	// wronglyStored names the Services that the API server stored wrongly, and wrongWrite describes the first difference.
 	wronglyStored []string
 	wrongWrite    string
@@ -214,7 +214,7 @@ func markUntested(why *result.Omission) {
 	})
 	switch {
 	case left:
-	case len(r.findings) > 0:
+	case len(r.failures) > 0:
 		r.finish()
 	default:
 		endForOmission(*why)
@@ -249,8 +249,8 @@ func recordFailureAndContinue(f Finding) {
 	}
 	f.confirmed = current.isUndisturbed()
 	note(func(l *ledger) {
-		if !slices.ContainsFunc(l.findings, func(g Finding) bool { return g.Requirement == f.Requirement && g.Message == f.Message }) {
-			l.findings = append(l.findings, f)
+		if !slices.ContainsFunc(l.failures, func(g Finding) bool { return g.Requirement == f.Requirement && g.Message == f.Message }) {
+			l.failures = append(l.failures, f)
 		}
 	})
 }
@@ -260,7 +260,7 @@ func (r *running) finish() {
 	ginkgo.GinkgoHelper()
 	endIfGoroutineFailed()
 	r.finished = true
-	if len(r.findings) > 0 {
-		ginkgo.Fail(findingsText(r.findings))
+	if len(r.failures) > 0 {
+		ginkgo.Fail(findingsText(r.failures))
 	}
 }

@@ -67,7 +67,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) result.Outcome {
 		r.transient = true
 		Record("not met", "%s", message)
 		return unknown("%s", r.shortage)
-	case r.finished && len(r.findings) > 0: // the check ran to its end; the failures recorded along the way get separate outcomes
+	case r.finished && len(r.failures) > 0: // the check ran to its end; the failures recorded along the way get separate outcomes
 		return result.Outcome{State: verdict.Held}
 	}
 	return result.Outcome{State: verdict.Violated, Evidence: message}
@@ -123,7 +123,7 @@ func (r *running) failedOutcomes(end result.Outcome) (all []result.Outcome) {
 			add(id, end.Evidence, r.cases, false, false)
 		}
 	}
-	for _, f := range r.findings {
+	for _, f := range r.failures {
 		add(f.Requirement, f.Message, f.Observations, r.diagnosed, false)
 	}
 	return all
@@ -157,7 +157,7 @@ func (r *running) outcomeOf(id spec.ID, end result.Outcome) result.Outcome {
 		return result.Outcome{State: verdict.LeftOut, Reason: r.untestedRequirements[gap].Code, Evidence: r.untestedRequirements[gap].Reason, TestedBy: r.untestedRequirements[gap].TestedBy}
 	case r.stoppedEarly, end.State == verdict.Violated && !slices.Contains(r.passedRequirements, id):
 		if r.result.Failure == nil {
-			return result.Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}
+			return result.Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.failures))}
 		}
 		return result.Outcome{State: verdict.NotReached}
 	case !r.hasAssertedAbout(id):
@@ -170,13 +170,13 @@ func (r *running) outcomeOf(id spec.ID, end result.Outcome) result.Outcome {
 
 // buildFailure returns what a person needs to understand and repeat the failures of a check.
 func (r *running) buildFailure(failures []result.Outcome, end result.Outcome, location string) *result.Failure {
-	f := &result.Failure{Message: findingsText(r.findings), Location: location, Uses: r.unmetUses}
+	f := &result.Failure{Message: findingsText(r.failures), Location: location, Uses: r.unmetUses}
 	if end.State == verdict.Violated {
 		f.Message = strings.TrimSpace(failures[0].Evidence + "\n\n" + f.Message)
 	}
 	if r.cp != nil {
 		if end.State != verdict.Violated && !r.declared.Traffic {
-			r.cp.journal.Rewind(r.findings[0].journal)
+			r.cp.journal.Rewind(r.failures[0].journal)
 		}
 		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
 	}

@@ -13,7 +13,7 @@ import (
 func TestAPanicHasItsOwnReasonEvenAfterAFailure(t *testing.T) {
 	const id = spec.ProxyClusterIPReachable
 	for want, findings := range map[result.Verdict][]Finding{result.Unknown: nil, result.NonConformant: {{Requirement: id}}} {
-		got := judgeCheck(t, id, &running{ledger: ledger{findings: findings}}, types.SpecStatePanicked)
+		got := judgeCheck(t, id, &running{ledger: ledger{failures: findings}}, types.SpecStatePanicked)
 		if got.Verdict != want || got.Outcomes[0].Reason != verdict.Panicked {
 			t.Errorf("got %+v, want %s", got, want)
 		}

@@ -60,8 +60,8 @@ func (r *running) addTranscript(o *result.Outcome) {
 	o.Time = r.failedAt
 	if r.cp != nil && r.declared.Traffic {
 		var services []string
-		if k := slices.IndexFunc(r.findings, func(f Finding) bool { return f.Requirement == o.Requirement }); k >= 0 {
-			services = r.findings[k].Services
+		if k := slices.IndexFunc(r.failures, func(f Finding) bool { return f.Requirement == o.Requirement }); k >= 0 {
+			services = r.failures[k].Services
 		}
 		t, seen := recording.Transcribe(o.Observations, services, cmp.Or(o.Context, &verdict.Context{}))
 		o.Transcript, o.Time = r.cp.withCluster(t, r.declared, r.result.ServiceCIDR), cmp.Or(seen, o.Time)

@@ -30,8 +30,8 @@ func TestUnderShortageOnlyAWrongResponseOfTheAPIServerFails(t *testing.T) {
 	}{
 		"no shortage":              {&running{}, result.NonConformant},
 		"a timeout":                {&running{shortage: short}, result.Unknown},
-		"a timeout, then an error": {&running{shortage: short, unknown: "no pod", ledger: ledger{findings: finding(id)}}, result.Unknown},
-		"a wrong response":         {&running{shortage: short, ledger: ledger{findings: finding(spec.APISpecPreserved)}}, result.NonConformant},
+		"a timeout, then an error": {&running{shortage: short, unknown: "no pod", ledger: ledger{failures: finding(id)}}, result.Unknown},
+		"a wrong response":         {&running{shortage: short, ledger: ledger{failures: finding(spec.APISpecPreserved)}}, result.NonConformant},
 	} {
 		if got := judgeCheck(t, id, c.check, types.SpecStateFailed); got.Verdict != c.want || c.check.shortage != "" && got.VerdictOn(id) != result.Unknown {
 			t.Errorf("%s: %+v, want %s", name, got, c.want)

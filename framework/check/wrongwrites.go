@@ -33,8 +33,8 @@ func noteWrongWrite(service, format string, args ...any) {
 		}
 		l.wrongWrite = "the API server did not do what the check asked: " + fmt.Sprintf(format, args...)
 		current.result.Evidence = append(current.result.Evidence, result.Evidence{Name: "wrong write", Value: l.wrongWrite})
-		for i := range l.findings {
-			l.findings[i].precedesWrongWrite = true
+		for i := range l.failures {
+			l.failures[i].precedesWrongWrite = true
 		}
 	})
 }
@@ -160,9 +160,9 @@ func (r *running) blameWrongWrite(end result.Outcome) result.Outcome {
 
 // dropDataPlaneFindings discards the selected findings, except those about the API server, and reports whether there were any.
 func (r *running) dropDataPlaneFindings(selected func(*Finding) bool) bool {
-	count := len(r.findings)
-	r.findings = slices.DeleteFunc(r.findings, func(f Finding) bool { return inDataPlane(f.Requirement) && selected(&f) })
-	return len(r.findings) < count
+	count := len(r.failures)
+	r.failures = slices.DeleteFunc(r.failures, func(f Finding) bool { return inDataPlane(f.Requirement) && selected(&f) })
+	return len(r.failures) < count
 }
 
 func inDataPlane(id spec.ID) bool { return spec.Default().Get(id).Area == spec.Proxy }

@@ -11,8 +11,8 @@ import (
 // Foundation is a requirement that another requirement depends on. If the foundation fails, the dependent requirement cannot be tested.
 type Foundation struct {
 	ID ID `json:"id"`
-	// Because explains why the dependency exists.
-	Because string `json:"because"`
+	// Reason explains why the dependency exists.
+	Reason string `json:"because"`
 }
 
 // building is an entry of the buildsOn list in a catalogue file. It says that each of Requirements depends on each requirement in Upon.

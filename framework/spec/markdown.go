@@ -154,7 +154,7 @@ func (c *Catalogue) writeRequirement(b *strings.Builder, r *Requirement, checks 
 		item("Check", "`"+check+"`")
 	}
 	for _, f := range r.BuildsOn {
-		item("A check of this requirement builds on", fmt.Sprintf("[%s](#%s). %s", f.ID, f.ID, escape(f.Because)))
+		item("A check of this requirement builds on", fmt.Sprintf("[%s](#%s). %s", f.ID, f.ID, escape(f.Reason)))
 	}
 	if r.Unchecked != "" {
 		item("No check", escape(r.Unchecked))

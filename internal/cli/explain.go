@@ -167,7 +167,7 @@ func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 		field("explain-check", fmt.Sprintf("%s: %s (%s)%s", checkid.Of(d.Name), d.Title, d.Location, on))
 	}
 	for _, f := range r.BuildsOn {
-		field("explain-builds-on", fmt.Sprintf("%s: %s", f.ID, f.Because))
+		field("explain-builds-on", fmt.Sprintf("%s: %s", f.ID, f.Reason))
 	}
 	field("explain-unchecked", r.Unchecked)
 	var rules []string

@@ -17,7 +17,7 @@ func enableDownloads(out io.Writer, o *lab.Options) (*labProgress, error) {
 		return nil, usage("%w", err)
 	}
 	p := newLabProgress(out)
-	o.Download = programs.Download{Sources: sources, Progress: p.showDownload}
+	o.Download = programs.DownloadOptions{Sources: sources, Progress: p.showDownload}
 	o.Progress, o.Say = p.showBuild, p.printLine
 	o.Compiling = func() { p.printLine("the first build of the lab's binaries takes several minutes") }
 	return p, nil

@@ -26,8 +26,8 @@ const (
 	BugNotAServiceBug BugClass = "not-a-service-bug"
 )
 
-// Caught reports whether the checks catch the bugs of this class.
-func (c BugClass) Caught() bool { return c == BugReproduced || c == BugSameTrigger }
+// IsCaught reports whether the checks catch the bugs of this class.
+func (c BugClass) IsCaught() bool { return c == BugReproduced || c == BugSameTrigger }
 
 // Counted reports whether a report of this class is a distinct Service bug.
 func (c BugClass) Counted() bool { return c != BugDuplicate && c != BugNotAServiceBug }

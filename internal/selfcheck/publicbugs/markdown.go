@@ -67,7 +67,7 @@ func Markdown(bugs []realbugs.RealBug) string {
 			fmt.Fprintf(&tables, "| %s | %s | %s | %s |\n", issueLink(b), b.About, b.Basis, c.cell(b))
 		}
 		fmt.Fprintf(&overview, "| %s (`%s`) | %s | %d | %d |\n", c.title, c.name, c.meaning, reports, fromSummary)
-		if c.name.Caught() {
+		if c.name.IsCaught() {
 			caught += reports
 		}
 		if c.name.Counted() {

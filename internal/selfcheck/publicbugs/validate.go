@@ -50,7 +50,7 @@ func validate(b *realbugs.RealBug, classOf map[string]realbugs.BugClass) error {
 		return fmt.Errorf("duplicateOf must name a listed, distinct Service bug, but names %s", b.DuplicateOf)
 	case b.Class == realbugs.BugSameTrigger && b.Basis != realbugs.BasisReport:
 		return fmt.Errorf("a summary cannot establish class %s: read the upstream report, or use class %s", b.Class, realbugs.BugRelated)
-	case b.Class.Caught() && b.Fault == "":
+	case b.Class.IsCaught() && b.Fault == "":
 		return errors.New("a caught bug must name its fault")
 	case (b.Class == realbugs.BugNotCovered || b.Class == realbugs.BugNotAServiceBug) && b.Note == "":
 		return fmt.Errorf("class %s needs a note that gives the reason", b.Class)
@@ -59,7 +59,7 @@ func validate(b *realbugs.RealBug, classOf map[string]realbugs.BugClass) error {
 		switch r := spec.Default().Get(id); {
 		case r == nil:
 			return fmt.Errorf("unknown requirement %s", id)
-		case r.Unchecked != "" && b.Class.Caught():
+		case r.Unchecked != "" && b.Class.IsCaught():
 			return fmt.Errorf("requirement %s has no check, so it cannot catch the bug", id)
 		}
 	}

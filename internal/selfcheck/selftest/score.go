@@ -51,7 +51,7 @@ func (s *session) testFaultIsCaught(ctx context.Context, f *fault.Fault) {
 // describeMissedPublicBug returns a problem if f imitates a real bug that realbugs.All lists as caught, but no check fails that bug's requirements.
 func (s *session) describeMissedPublicBug(f *fault.Fault, caught *result.Result) string {
 	for _, public := range realbugs.All() {
-		if public.Fault != f.Name || !public.Class.Caught() || caught.Violates(public.Requirements...) {
+		if public.Fault != f.Name || !public.Class.IsCaught() || caught.Violates(public.Requirements...) {
 			continue
 		}
 		j := s.jobForFault(f)

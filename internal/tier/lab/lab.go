@@ -52,7 +52,7 @@ type Options struct {
 	Compiling func()
 	Say       func(line string)
 	// Download configures where missing binaries are downloaded from. With the zero value, missing binaries are built instead.
-	Download programs.Download
+	Download programs.DownloadOptions
 }
 
 // Components returns the programs that a lab with these options needs.

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )
 
-// Download configures where Obtain gets release binaries. The zero value downloads nothing.
-type Download struct {
+// DownloadOptions configures where Obtain gets release binaries. The zero value downloads nothing.
+type DownloadOptions struct {
 	Sources Sources
 	// Progress is passed on as FetchOptions.Progress.
 	Progress func(done, total int64)
@@ -28,7 +28,7 @@ const defaultChecksumTimeout = 10 * time.Second
 
 // Obtain returns the binaries of o.Components. It downloads those that are not cached and have a release binary, and
 // builds the rest. If the download fails, it builds everything that is missing.
-func Obtain(ctx context.Context, o BuildOptions, d Download) (*Binaries, error) {
+func Obtain(ctx context.Context, o BuildOptions, d DownloadOptions) (*Binaries, error) {
 	v, err := o.complete()
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ func (m *mirror) obtain(t *testing.T, cache string, components []Component, with
 	t.Helper()
 	var said strings.Builder
 	o := BuildOptions{CacheDir: cache, Components: components, Say: func(line string) { said.WriteString(line + "\n") }}
-	b, err := Obtain(t.Context(), o, Download{Sources: m.options(t, cache).Sources, checksumTimeout: within})
+	b, err := Obtain(t.Context(), o, DownloadOptions{Sources: m.options(t, cache).Sources, checksumTimeout: within})
 	return b, said.String(), err
 }
 
