@@ -1,8 +1,11 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
+	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,4 +108,38 @@ func inlineSchemaRefs(t *testing.T, raw []byte) []byte {
 		t.Fatal(err)
 	}
 	return out
+}
+
+func TestTheSchemaHasEveryFieldOfAReport(t *testing.T) {
+	raw, err := os.ReadFile("../../docs/report.schema.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var root openapispec.Schema
+	if err := json.Unmarshal(inlineSchemaRefs(t, raw), &root); err != nil {
+		t.Fatal(err)
+	}
+	var compare func(path string, of reflect.Type, s *openapispec.Schema)
+	compare = func(path string, of reflect.Type, s *openapispec.Schema) {
+		switch {
+		case of.Kind() == reflect.Pointer:
+			compare(path, of.Elem(), s)
+		case of.Kind() == reflect.Slice && s.Items != nil:
+			compare(path+"[]", of.Elem(), s.Items.Schema)
+		case of.Kind() == reflect.Struct && len(s.Properties) > 0:
+			for field := range of.Fields() {
+				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+				property, listed := s.Properties[cmp.Or(name, field.Name)]
+				switch {
+				case field.Anonymous && name == "":
+					compare(path, field.Type, s)
+				case listed:
+					compare(path+"."+name, field.Type, &property)
+				case field.IsExported() && name != "-":
+					t.Errorf("the schema lacks %s.%s, of type %v", path, cmp.Or(name, field.Name), field.Type)
+				}
+			}
+		}
+	}
+	compare("", reflect.TypeFor[Report](), &root)
 }
