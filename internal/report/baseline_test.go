@@ -172,6 +172,7 @@ func TestABugBlocksOnlyItsChecksAndOnlyWhileItShows(t *testing.T) {
 		"the bug is fixed":        {[]result.Result{resultWithFailedCases(localDropsID, "a"), blocked}, 2},
 		"another check":           {[]result.Result{failed, unknown("c", verdict.Precondition)}, 2},
 		"a broken environment":    {[]result.Result{failed, unknown("b", "")}, 2},
+		"a panic":                 {[]result.Result{failed, unknown("b", verdict.Panicked)}, 2},
 		"a bug in that check":     {[]result.Result{failed, resultWithFailedCases(spec.ProxyEveryWay, "b", noAnswerOverUDP)}, 1},
 	} {
 		if got := exitCodeWith(t, file, c.results...); got != c.want {
