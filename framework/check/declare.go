@@ -184,7 +184,7 @@ func It(id spec.ID, text string, args ...any) {
 }
 
 // module is the path of the module that this package is of, with a slash.
-var module = strings.TrimSuffix(reflect.TypeFor[Declaration]().PkgPath(), "framework/check")
+var module = strings.TrimSuffix(reflect.TypeFor[ControlPlane]().PkgPath(), "framework/check")
 
 // placed returns the suite of a check that stands in a function, and its file:line. The file is told by its package, without
 // the module of this program: "suites/proxy/dns/dns.go:141".
