@@ -7,5 +7,7 @@ import "embed"
 // AgentSource holds everything in this module that cmd/conformance-agent is built from. A binary from `go install` has no prebuilt agent,
 // and compiles one from it when needed.
 //
-//go:embed go.mod go.sum cmd/conformance-agent/*.go internal/tier/agent/*.go internal/tier/traffic/*.go framework/candidate/*.go framework/spec/*.go internal/util/releases/*.go internal/util/insist/*.go internal/util/testobjects/*.go fixtures
+//go:embed go.mod go.sum cmd/conformance-agent/*.go internal/tier/agent/*.go internal/tier/traffic/*.go framework/candidate/*.go framework/spec/*.go fixtures
+//go:embed internal/environment/*.go internal/catalogue/deviation/*.go internal/catalogue/provenance/*.go
+//go:embed internal/util/releases/*.go internal/util/insist/*.go internal/util/testobjects/*.go internal/util/glob/*.go internal/util/kubeversion/*.go
 var AgentSource embed.FS

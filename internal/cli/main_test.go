@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 const runAsProgramEnvVar, programDigestEnvVar = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
 
 // largeFillChecks matches the checks that fill a large Service CIDR. Tests can skip them, because checks of small CIDRs send the same kinds of requests.
-var largeFillChecks = []string{"*divides added*", "* of 10.96.0.0/19?*", "* of 10.96.0.0/20", "* of 10.96.0.0/21", "* of 10.96.0.0/22"}
+var largeFillChecks = []string{"*divides added*", "*upper band of 10.96.0.0/19?*", "*upper band of 10.96.0.0/2?? then*"}
 
 var skipLargeFillsFlag = " --skip " + strings.ReplaceAll(strings.Join(largeFillChecks, ","), " ", "?")
 

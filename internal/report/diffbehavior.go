@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result"
 )
 
 // OfOneMode reports whether the requirement describes one mode of kube-proxy. If it passes in one report and does not apply in another, the proxies behave differently.
@@ -19,7 +19,7 @@ func (v RequirementVerdict) OfOneMode() bool {
 func BehaviorChanges(old, now *Report) (lines []string) {
 	was, otherMode := old.ByID(), old.Candidate.ProxyMode != "" && old.Candidate.ProxyMode != now.Candidate.ProxyMode
 	for _, v := range now.Requirements {
-		if q := spec.Default().Get(v.ID); q != nil && otherMode && v.OfOneMode() && v.Verdict == check.Conformant && was[v.ID].Verdict == check.NotApplicable {
+		if q := spec.Default().Get(v.ID); q != nil && otherMode && v.OfOneMode() && v.Verdict == result.Conformant && was[v.ID].Verdict == result.NotApplicable {
 			lines = append(lines, fmt.Sprintf("%s: %s", v.ID, q.Statement))
 		}
 	}

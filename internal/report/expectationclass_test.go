@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/deviation"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -32,18 +33,13 @@ func TestALeakedClusterIPIsExcusedOnlyInTheDualStackHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for while, want := range map[string]bool{
-		"Services get and lose a second family through two API servers": true,
-		"they use one API server":                        false,
-		"they use two API servers on one storage":        false,
-		"one of two API servers is killed and restarted": false,
-	} {
+	for id, want := range map[string]bool{"alloc-history-explained-4": true, "alloc-history-explained-1": false, "alloc-history-explained-2": false, "alloc-history-explained-3": false} {
 		if got := slices.ContainsFunc(published.Deviations, func(x Expectation) bool {
 			return x.AppliesTo(&what) && x.known().Accepts(&bug.Case{
-				Requirement: spec.AllocHistoryExplained, Check: "alloc-history-explained: has an explanation while " + while, Facts: bug.Facts{Observed: bug.Leaked},
+				Requirement: spec.AllocHistoryExplained, Check: checkid.Resolve(id), Facts: bug.Facts{Observed: bug.Leaked},
 			})
 		}); got != want {
-			t.Errorf("%s: excused %t, want %t", while, got, want)
+			t.Errorf("%s: excused %t, want %t", id, got, want)
 		}
 	}
 }

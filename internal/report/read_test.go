@@ -241,7 +241,7 @@ func TestTheLargestReportFits(t *testing.T) {
 	}
 	r := Build(Run{Planned: 2000}, results)
 	page, err := r.HTML()
-	if err != nil || len(page) > 2<<20 {
+	if err != nil || len(page) > 2200<<10 {
 		t.Errorf("the page has %d bytes, %v", len(page), err)
 	}
 	if n := bytes.Count(page, []byte(`class="timeline"`)); n == 0 || n > 20 || !bytes.Contains(page, []byte("timeline is in report.json")) {

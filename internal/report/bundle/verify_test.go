@@ -178,22 +178,23 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 }
 
 func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
-	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.37.1/nftables": true} {
-		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
-		current := cloneReport(r)
-		current.Revision, current.Checks[0].KnownDeviation = report.Build(report.Run{}, nil).Revision, &report.Expectation{}
-		if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(current)) == 0 {
-			t.Errorf("%s: deviations that are not universal are accepted", path)
+	_, r := mustOpenBundle(t, "../../../reports/kube-proxy/v1.37.1/iptables/bundle.tar.gz")
+	current := cloneReport(r)
+	current.Revision, current.Checks[0].KnownDeviation = report.Build(report.Run{}, nil).Revision, &report.Expectation{}
+	if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(current)) == 0 {
+		t.Error("deviations that are not universal are accepted")
+	}
+	r.Candidate.DataPlane.Name = "another-proxy"
+	if findings, _ := VerifyResults(r); len(findings) > 0 {
+		t.Errorf("another proxy is not excused what Kubernetes fails by default: %q", findings)
+	}
+	for i := range r.Checks {
+		if x := r.Checks[i].KnownDeviation; x != nil {
+			x.Versions = ">=1.1"
 		}
-		for i := range r.Checks {
-			if x := r.Checks[i].KnownDeviation; x != nil {
-				x.Universal = true
-			}
-		}
-		r.Candidate.DataPlane.Name = "another-proxy"
-		if findings, _ := VerifyResults(r); (len(findings) > 0) != wantRejected {
-			t.Errorf("%s: findings %q", path, findings)
-		}
+	}
+	if findings, _ := VerifyResults(r); len(findings) == 0 {
+		t.Error("deviations that only claim to be universal are accepted")
 	}
 }
 

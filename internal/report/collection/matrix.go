@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
@@ -87,9 +86,9 @@ func Compare(all []Entry) *Matrix {
 				rows[v.ID] = row
 			}
 			row.Verdicts[i] = v.Words()
-			if q := spec.Default().Get(v.ID); q != nil && v.OfOneMode() && v.Verdict == check.Conformant && slices.ContainsFunc(all, func(other Entry) bool {
+			if q := spec.Default().Get(v.ID); q != nil && v.OfOneMode() && v.Verdict == result.Conformant && slices.ContainsFunc(all, func(other Entry) bool {
 				mode := other.Report.Candidate.ProxyMode
-				return mode != "" && mode != all[i].Report.Candidate.ProxyMode && other.Report.ByID()[v.ID].Verdict == check.NotApplicable
+				return mode != "" && mode != all[i].Report.Candidate.ProxyMode && other.Report.ByID()[v.ID].Verdict == result.NotApplicable
 			}) {
 				row.Behavior = q.Statement
 			}

@@ -88,7 +88,7 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 	}
 }
 
-var filesUsingMessageKeys = []string{"../*.go", "../page/*", "../site/*.go", "../site/page/*", "../../cli/*.go", "../../../framework/spec/requirement.go", "result.go", "../../../fixtures/behaviors.yaml"}
+var filesUsingMessageKeys = []string{"../*.go", "../page/*", "../site/*.go", "../site/page/*", "../../cli/*.go", "../../../framework/spec/requirement.go", "../../catalogue/provenance/*.go", "result.go", "../../../fixtures/behaviors.yaml"}
 
 func TestEveryWordIsUsed(t *testing.T) {
 	var all strings.Builder

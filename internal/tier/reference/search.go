@@ -6,7 +6,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/reference/dns"
-	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 	"github.com/service-conformance/conformance/internal/tier/reference/rulebook"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
@@ -29,28 +28,4 @@ func (d *dataPlane) resolveWithSearchList(zone *dns.Zone, q candidate.Question) 
 	return traffic.Search(q, dnsSearchList.In(d.world.book).Do(&p.Pod), clusterDomain, func(q candidate.Question) (candidate.Resolution, error) {
 		return d.answerFromRandomReplica(q, zone.Resolve(q)), nil
 	})
-}
-
-var dnsSearchListFaults = []faultEdit{
-	{fault.New("search-list-default-namespace", "The search list of every Pod starts with the namespace \"default\" instead of its own.",
-		spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork), changeSearchList(func(_ *candidate.Pod, right []string) []string {
-		return append([]string{"default.svc." + clusterDomain}, right[1:]...)
-	})},
-	{fault.New("search-list-without-domain", "The search list of a Pod lacks the cluster domain itself.",
-		spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork), changeSearchList(func(_ *candidate.Pod, right []string) []string { return right[:2] })},
-	{fault.New("search-list-of-node", "A hostNetwork Pod gets the search list of its node despite dnsPolicy ClusterFirstWithHostNet.",
-		spec.ProxyDNSSearchPathHostNetwork), changeSearchList(func(p *candidate.Pod, right []string) []string {
-		if p.HostNetwork {
-			return []string{"example.com"}
-		}
-		return right
-	})},
-}
-
-func changeSearchList(change func(p *candidate.Pod, right []string) []string) func(*book) {
-	return func(b *book) {
-		dnsSearchList.In(b).Wrap(func(right searchListRule) searchListRule {
-			return func(p *candidate.Pod) []string { return change(p, right(p)) }
-		})
-	}
 }
