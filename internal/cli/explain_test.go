@@ -66,7 +66,7 @@ func TestExplainSpeaksTheLanguageThatIsAskedFor(t *testing.T) {
 func TestLabelsOfExplainFitTheirColumn(t *testing.T) {
 	for language, texts := range words.Of(words.Explain) {
 		for key, text := range texts {
-			if strings.HasSuffix(text, ":") || strings.Contains(text, " ") && len(text) > 2*labelWidth || strings.Contains(text, "{") || key == "explain-taken" {
+			if strings.HasSuffix(text, ":") || strings.HasSuffix(text, "：") || strings.Contains(text, " ") && len(text) > 2*labelWidth || strings.Contains(text, "{") || key == "explain-taken" {
 				continue // a sentence, not a label
 			}
 			filled, columns := padRight(text, labelWidth), 0

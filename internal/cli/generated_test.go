@@ -90,15 +90,15 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	const policy, expiry = "update of spec.externalTrafficPolicy", "expires session affinity *"
+	const policy, expiry = "* update of spec.externalTrafficPolicy", "expires session affinity *"
 	for _, c := range []struct {
 		should, focus, must string
 		want                spec.ID
 	}{
 		{"hints-ignored", policy, "deleted-formerly-local-served", spec.ProxyServiceRemoved},
-		{"hints-ignored", "pairs ?", "deleted-affinity-service-served", spec.ProxyServiceRemoved},
+		{"hints-ignored", "routes * pairs of field values, group ?", "deleted-affinity-service-served", spec.ProxyServiceRemoved},
 		{"ready-unset-is-not", expiry, "affinity-never-expires", spec.ProxyAffinityTimeout},
-		{"ready-unset-is-not", "pairs ?", "no-affinity", spec.ProxyAffinityClientIP},
+		{"ready-unset-is-not", "routes * pairs of field values, group ?", "no-affinity", spec.ProxyAffinityClientIP},
 	} {
 		for faults, fails := range map[string]bool{c.should: false, c.should + "," + c.must: true} {
 			dir := t.TempDir()

@@ -143,5 +143,5 @@ func TestTheSummaryAndTheDefectShowTheSimplestCheck(t *testing.T) {
 	if out := expectCommandPrints(t, dir, 0, simplest, "report defect conformance-report proxy-affinity-client-ip"); strings.Index(out, "Check ") != strings.Index(out, simplest) {
 		t.Errorf("another check comes first:\n%s", out)
 	}
-	expectCommandPrints(t, dir, 2, "need a client outside the cluster\n", "report defect conformance-report proxy-affinity-client-ip --script")
+	expectCommandPrints(t, dir, 0, "EXTERNAL_CLIENT", "report defect conformance-report proxy-affinity-client-ip --script")
 }

@@ -53,7 +53,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 		{"run --context c --parallel 2", `using context "c"`, report.ExitConformant},
 		{"run --context x", `has no context "x"`, report.ExitUsage},
 		{"run --disposable", "never uses the default context", report.ExitUsage},
-		{"run --context c --base-image none --focus proxy-tcp-forwarded", "reports:", report.ExitConformant},
+		{"run --context c --base-image none --focus proxy-tcp-forwarded", "--focus", report.ExitUnknown},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded --require-complete", "were not tested: proxy-tcp-forwarded", report.ExitUnknown},
 		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first-3", contract.SetupFailed, report.ExitUnknown},
 		{"doctor", "problem  API server", report.ExitUnknown},

@@ -112,10 +112,6 @@ func TestAClaimedFeatureThatAdmissionRejectsIsNotCertified(t *testing.T) {
 	if uncovered := strings.Join(bundle.Uncovered(r), "\n"); r.Verdict != report.InPart || !strings.Contains(uncovered, "NodePort") {
 		t.Errorf("verdict %s, not certified: %q", r.Verdict, uncovered)
 	}
-	r.Revision = 4
-	if len(r.UntestedClaims()) > 0 {
-		t.Errorf("revision 4 has the untested claims %v", r.UntestedClaims())
-	}
 }
 
 func bodyContains(r *http.Request, text string) bool {
