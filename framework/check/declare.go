@@ -48,7 +48,6 @@ type Declaration struct {
 	aloneUnless spec.Capability // alone where the candidate does not offer it
 	long        bool
 	firstSlice  bool
-	exploring   bool
 	needs       []spec.Capability
 	claiming    []string
 	aside       []spec.ID // of the requirements, those that Aside has bound
@@ -66,6 +65,8 @@ type Declaration struct {
 	disruptive  string
 
 	loadBalancers int
+
+	search string // see Exploring
 }
 
 // Alike is the same text for checks that cost about as much: time on the nodes, a control plane of their own, or little.

@@ -1,49 +1,105 @@
 package check
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/search"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Exploring marks a check that searches for bugs at random, for the duration in Setup.Explore. Such checks run only if that field is set,
-// and then no other checks run. Exploring checks are not in the catalogue, so other runs and certificates do not count them as missing.
-func Exploring() Option { return func(d *Declaration) { d.exploring = true } }
+// Exploring marks a check that searches for bugs at random. Such checks run only if Setup.Explore or Setup.Replay is set, and then no others run.
+// They are not in the catalogue, so other runs and certificates do not count them as missing. name identifies the search in its findings.
+// The check's title must begin with "explored: ". It is not a stable API.
+func Exploring(name string) Option { return func(d *Declaration) { d.search = name } }
 
-// Explore calls the callback, once per round, until it returns false or Setup.Explore has elapsed. Each round must delete its Services.
-func (cp *ControlPlane) Explore(round func() (goOn bool)) {
-	for start := time.Now(); round() && time.Since(start) < setup.Explore; {
-		Progress(int(time.Since(start).Seconds()), int(setup.Explore.Seconds()), "s of exploring")
-		cp.invariants.resetTracking()
-		dropRepeatedEvidence()
+// Exploration is what a search needs of the running check. It is not a stable API.
+type Exploration struct {
+	search.Task
+	cp *ControlPlane
+}
+
+// Explore begins the search of a check with the option Exploring.
+func (cp *ControlPlane) Explore() Exploration {
+	name := current.declared.search
+	task := search.Task{Requirement: current.declared.Requirements[0], Duration: setup.Explore, Record: &search.Record{Name: name, Ended: search.CutShort}}
+	task.Random = seeded(name)
+	task.Replay = slices.DeleteFunc(slices.Clone(setup.Replay), func(f search.Finding) bool { return f.Search != name })
+	note(func(*ledger) { current.result.Search = task.Record })
+	return Exploration{task, cp}
+}
+
+// EditFindings changes the failures of the check, and sends its result so far, which is saved in case the run is killed.
+func (e Exploration) EditFindings(edit func([]Finding) []Finding) {
+	undisturbed := current.isUndisturbed()
+	note(func(l *ledger) {
+		l.findings = edit(l.findings)
+		for i := range l.findings {
+			l.findings[i].confirmed = l.findings[i].confirmed || undisturbed
+		}
+	})
+	r, end := current.result, result.Outcome{Requirement: e.Requirement, State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: result.Interrupted}
+	outcomes := current.failedOutcomes(end)
+	if r.Search = new(*e.Record); len(outcomes) > 0 {
+		r.Failure = &result.Failure{Message: findingsText(current.findings), Location: r.Location}
+	}
+	if !slices.ContainsFunc(outcomes, func(o result.Outcome) bool { return o.Requirement == end.Requirement }) {
+		outcomes = append(outcomes, end)
+	}
+	if setup.Sink != nil {
+		setup.Sink(result.Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Step: &result.Step{}, Interim: new(r.WithOutcomes(outcomes))})
 	}
 }
 
-// dropRepeatedEvidence removes duplicate evidence. Each round records the same entries, which would bloat the report of a long search.
-func dropRepeatedEvidence() {
-	note(func(*ledger) {
-		seen := map[[2]string]bool{}
-		current.result.Evidence = slices.DeleteFunc(current.result.Evidence, func(e result.Evidence) bool {
-			key := [2]string{e.Name, e.Value}
-			repeated := seen[key]
-			seen[key] = true
-			return repeated
-		})
-	})
+// FindingOf returns the failure that a violation amounts to, and false if the run does not report it.
+func (e Exploration) FindingOf(v Violation) (Finding, bool) {
+	if v.requirement() == "" || !v.isSelected() {
+		return Finding{}, false
+	}
+	return e.cp.findingForViolation(v), true
 }
 
-// resetTracking clears the tracked Services and allocations. Otherwise a long check would soon count every value of a range as
-// possibly taken, and stop verifying that the upper band is used first.
-func (m *invariants) resetTracking() {
+// StoredWrongly reports whether the API server has stored one of the Services wrongly in this round. The proxy is then not to blame for their traffic.
+func (Exploration) StoredWrongly(services []string) (wrong bool) {
+	note(func(l *ledger) {
+		wrong = slices.ContainsFunc(services, func(name string) bool { return slices.Contains(l.wronglyStored, name) })
+		l.wrongWrite, l.writesVerified = "", true
+	})
+	return wrong
+}
+
+// EndRound drops what the check has collected about the Services of a round, so that a search of any length needs the same memory.
+func (e Exploration) EndRound() {
+	m, j := e.cp.invariants, e.cp.journal
+	m.conclude()
 	m.mu.Lock()
 	clear(m.services)
 	clear(m.holders)
 	m.mu.Unlock()
 	m.bands.mu.Lock()
-	defer m.bands.mu.Unlock()
 	m.bands.maxPendingAllocations.Store(0)
-	for _, p := range m.bands.pools {
+	for _, p := range m.bands.pools { // otherwise every value would soon count as possibly taken, and the upper band would no longer be verified
 		clear(p.takenValues)
 	}
+	m.bands.mu.Unlock()
+
+	j.mu.Lock()
+	j.entries = slices.DeleteFunc(j.entries, func(e *entry) bool { return e.pod == nil })
+	j.cluster, j.changes, j.rejected, j.obstacle, j.trimmed = nil, slices.Clone(j.entries), nil, "", false
+	j.mu.Unlock()
+
+	note(func(l *ledger) {
+		l.wronglyStored, l.wrongWrite, l.lostValue, l.writesVerified = nil, "", false, false
+		// Keep one entry of each name: the first evidence, and the slowest convergence.
+		r := &current.result
+		slices.SortStableFunc(r.Evidence, func(a, b result.Evidence) int { return strings.Compare(a.Name, b.Name) })
+		r.Evidence = slices.CompactFunc(r.Evidence, func(a, b result.Evidence) bool { return a.Name == b.Name })
+		slices.SortFunc(r.Convergence, func(a, b result.Convergence) int {
+			return cmp.Or(strings.Compare(a.What, b.What), cmp.Compare(b.Seconds, a.Seconds))
+		})
+		r.Convergence = slices.CompactFunc(r.Convergence, func(a, b result.Convergence) bool { return a.What == b.What })
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/definition"
+	"github.com/service-conformance/conformance/internal/result/search"
 )
 
 // declared holds the checks of the imported suites. Building Ginkgo's spec tree fills declared.building; declared.all keeps the first full list.
@@ -20,7 +21,7 @@ func init() {
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
 func All() []Declaration {
-	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.exploring })
+	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.search != "" })
 }
 
 func allChecksIncludingExploring() []Declaration {
@@ -49,7 +50,7 @@ type Plan []Declaration
 func (s *Setup) Plan() Plan { return s.plan(allChecksIncludingExploring()) }
 
 func (s *Setup) plan(checks []Declaration) Plan {
-	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.exploring && s.Explore == 0 })
+	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.search != "" && !d.isSelectedBy(s) })
 	for i := range checks {
 		d := &checks[i]
 		cidrs, others := s.cidrsOf(d)
@@ -121,7 +122,7 @@ func (p Plan) Index() (all []definition.Check) {
 // cidrsOf returns the Service CIDRs on which this run executes check d, with "" if d specifies none. The result others is true if d is
 // skipped because it needs CIDRs that the run does not include.
 func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
-	if d.exploring != (s.Explore > 0) || s.Select != nil && !s.Select(*d) {
+	if !d.isSelectedBy(s) || s.Select != nil && !s.Select(*d) {
 		return nil, false
 	}
 	cidrs = d.ServiceCIDRs
@@ -151,4 +152,12 @@ func Declarations() []Declaration { return inTurn[0].plan(slices.Clone(declared.
 func Preview() []Declaration {
 	buildSpecTree()
 	return Declarations()
+}
+
+// isSelectedBy reports whether d is among the kind of checks that the run has: the fixed ones, all searches, or those with a finding to replay.
+func (d *Declaration) isSelectedBy(s *Setup) bool {
+	if d.search == "" {
+		return s.Explore == 0 && len(s.Replay) == 0
+	}
+	return s.Explore > 0 || slices.ContainsFunc(s.Replay, func(f search.Finding) bool { return f.Search == d.search })
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/recording"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -72,7 +73,7 @@ func (n *Network) recordingOf(what string, within time.Duration, c *Case, outcom
 }
 
 // addTranscript gives a failed outcome its time and, in a traffic check, its transcript.
-func (r *running) addTranscript(o *Outcome) {
+func (r *running) addTranscript(o *result.Outcome) {
 	o.Time = r.failedAt
 	if r.cp != nil && r.declared.Traffic {
 		var services []string

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -33,6 +34,8 @@ type Setup struct {
 	Smoke bool
 	// Explore, if it is set, selects the checks with the option Exploring in place of all others, and is how long each searches.
 	Explore time.Duration
+	// Replay has the same effect, and lists the findings that the searches run first. Its Go type is not a stable API.
+	Replay []search.Finding
 	// Select decides which checks run; nil selects all.
 	Select func(Declaration) bool
 	// SelectRange decides on which of its ranges a selected check runs, "" being that of a check without; nil selects all.

@@ -49,11 +49,11 @@ func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	return m.swapViolations(nil)
 }
 
-// Violating reports whether a wrong API response has been recorded so far in the current call of Trial.
-func (cp *ControlPlane) Violating() bool {
+// Violations returns the wrong API responses that have been recorded so far in the current call of Trial.
+func (cp *ControlPlane) Violations() []Violation {
 	cp.invariants.mu.Lock()
 	defer cp.invariants.mu.Unlock()
-	return len(cp.invariants.violations) > 0
+	return slices.Clone(cp.invariants.violations)
 }
 
 // Unlisted runs the callback and leaves the requests that it sends out of failure reports. Use it, for example, for a cleanup.
@@ -147,16 +147,6 @@ func (cp *ControlPlane) Report(v Violation) {
 	if v.requirement() != "" && v.isSelected() {
 		recordFailureAndContinue(cp.findingForViolation(v))
 	}
-}
-
-// FailsRun reports whether v breaks a selected MUST requirement and is not a known deviation.
-func (cp *ControlPlane) FailsRun(v Violation) bool {
-	id := v.requirement()
-	if id == "" || !v.isSelected() || spec.Default().Get(id).Level != spec.Must {
-		return false
-	}
-	facts := cp.findingForViolation(v).Observations[0].Facts
-	return !slices.ContainsFunc(v.Breaks, func(broken spec.ID) bool { return KnownBug(broken, facts) })
 }
 
 func (cp *ControlPlane) findingForViolation(v Violation) Finding {

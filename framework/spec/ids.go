@@ -706,6 +706,7 @@ const (
 	ProxyNodePortFromCluster              ID = "proxy-nodeport-from-cluster"
 	ProxyPoliciesIndependent              ID = "proxy-policies-independent"
 	ProxyHealthCheckLocalEndpoints        ID = "proxy-health-check-local-endpoints"
+	ProxyHealthCheckPerFamily             ID = "proxy-health-check-per-family"
 	ProxyHealthCheckPortRetried           ID = "proxy-health-check-port-retried"
 	ProxyHealthCheckPortCloses            ID = "proxy-health-check-port-closes"
 	ProxyHealthCheckPortFollows           ID = "proxy-health-check-port-follows"

@@ -16,6 +16,7 @@ import (
 // The conflict between --resume and --cluster-command is left out and remains an error, because an override would send the run to another cluster.
 var conflictingFlags = map[string][]string{
 	"explore": {"smoke", "quick", "slow", "shard"},
+	"replay":  {"smoke", "quick", "slow", "shard"},
 	"smoke":   {"quick", "slow"},
 	"quick":   {"slow"},
 	"strict":  {"expectations"},

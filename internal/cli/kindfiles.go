@@ -66,7 +66,7 @@ func addBinaries(clusters []kindcluster.Options, dir string) error {
 
 func (t *kindTier) clustersFromFlags(f *runFlags) (clusters []kindcluster.Options, err error) {
 	files := slices.DeleteFunc(kindcluster.Matrix(), func(file kindcluster.File) bool {
-		return len(f.ServiceCIDRs) > 0 || (f.quick || f.smoke || f.Explore > 0) && file.ServiceCIDR != quick.ServiceCIDR()
+		return len(f.ServiceCIDRs) > 0 || (f.quick || f.smoke || f.Searches()) && file.ServiceCIDR != quick.ServiceCIDR()
 	})
 	for _, cidr := range f.ServiceCIDRs {
 		files = append(files, kindcluster.File{ServiceCIDR: cidr})

@@ -56,7 +56,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			case err != nil && !none:
 				return harnessError("%w", err)
 			case script && none:
-				return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerunCommand([]string{r.Focus(id)}))}
+				return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerunCommand(r.RerunArguments(id)))}
 			case !script:
 				text, err = r.Defect(id, text)
 			}

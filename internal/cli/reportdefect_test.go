@@ -39,7 +39,7 @@ func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 	r := &report.Report{Seed: 7, Selection: &report.Selection{Arguments: strings.Fields("certify --out bundle --tier cluster --kubeconfig kc --disposable " +
 		"--namespace-label team=net --toleration dedicated=test --node-selector pool=test --base-image mirror.example/busybox --image-pull-secret ci/login")}}
 	f := flagsFromReport(r)
-	if got, want := f.rerunCommand([]string{"proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
+	if got, want := f.rerunCommand([]string{"--focus", "proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want it to start with %q", got, want)
 	}
 	p, err := f.reproducerPolicy()

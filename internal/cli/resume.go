@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
@@ -42,6 +43,17 @@ func (f *runFlags) selectChecksToRerun() (bool, error) {
 	var planned runner.Selection
 	s, unsettled, finished := cmp.Or(r.Selection, &report.Selection{}), r.Unsettled(), map[string]int{}
 	planned.Suites, planned.ClaimedSuites, planned.Focus, planned.Skip, planned.ServiceCIDRs, planned.OtherRanges = s.Suites, s.ClaimedSuites, s.Focus, s.Skip, s.ServiceCIDRs, true
+	if s.Searches() {
+		if !f.flagSet.Changed("explore") && !f.flagSet.Changed("replay") {
+			for flag := range slices.Chunk(s.SearchArguments(), 2) {
+				f.setFlag(strings.TrimPrefix(flag[0], "--"), flag[1])
+			}
+		}
+		planned.Explore = f.Explore
+		if planned.Replay, err = readFindings(f.ReplayPaths); err != nil {
+			return false, usage("%w", err)
+		}
+	}
 	if s.Shard != nil && s.Shard.Plan == "" {
 		planned.Shard = s.Shard.Shard
 	}
@@ -73,7 +85,7 @@ func (f *runFlags) selectChecksToRerun() (bool, error) {
 
 // addRequirementChecksToFocus adds the checks of the given requirements to --focus. It omits checks that flags such as --skip or --quick rule out.
 func (f *runFlags) addRequirementChecksToFocus(ids []spec.ID, earlier *report.Selection) {
-	if len(ids) == 0 {
+	if len(ids) == 0 || earlier.Searches() {
 		return
 	}
 	s := runner.Selection{

@@ -220,8 +220,8 @@ func (f *runFlags) validate() (err error) {
 		return usage("--smoke is the first pass of a longer run; omit it, or --quick and --slow")
 	case f.Explore <= 0 && f.flagSet.Changed("explore"):
 		return usage("--explore %s: specify a positive duration, such as 10m", f.Explore)
-	case f.Explore > 0 && (f.smoke || f.quick || f.Slow || f.shard != ""):
-		return usage("--explore replaces the fixed checks; run it separately from --smoke, --quick, --slow and --shard")
+	case (f.Explore > 0 || len(f.ReplayPaths) > 0) && (f.smoke || f.quick || f.Slow || f.shard != ""):
+		return usage("--explore and --replay replace the fixed checks; run them separately from --smoke, --quick, --slow and --shard")
 	case f.quick && f.Slow:
 		return usage("--quick includes no slow checks; omit --slow or --quick")
 	case f.strict && f.Expectations != "" && f.Expectations != "none":
@@ -233,6 +233,9 @@ func (f *runFlags) validate() (err error) {
 		if err := report.CheckJUnitProperty(property); err != nil {
 			return usage("--junit-property %q: %w", property, err)
 		}
+	}
+	if f.Replay, err = readFindings(f.ReplayPaths); err != nil {
+		return usage("%w", err)
 	}
 	if f.shard != "" {
 		if f.Shard, err = parseShard(f.shard, os.Getenv(completionIndexEnvVar)); err != nil {

@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
@@ -72,7 +71,8 @@ func (f *runFlags) buildOptionTable() options.Table {
 			{Name: "rerun", Value: &f.rerunReportPath, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
 			{Name: "smoke", Value: &f.smoke, Traits: common | uncertified, Help: "stop after the first pass of --quick: the checks that catch the most bugs per second, in all six behaviors"},
 			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on kind with one cluster configuration in place of the default matrix"},
-			{Name: "explore", Value: &f.Explore, Traits: uncertified, Help: "in place of the fixed checks, send random histories of Services for this long, such as 10m, or until one fails"},
+			{Name: "explore", Value: &f.Explore, Traits: once | uncertified, Help: "in place of the fixed checks, search for bugs with random histories of Services for this long, such as 10m"},
+			{Name: "replay", Value: &f.ReplayPaths, Traits: once | uncertified | repeated, Help: "in place of the fixed checks, or before --explore, replay the findings of a search in this `file` or directory"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "essential", Value: &f.Essential, Help: "limit --slow to what decides a MUST requirement, as certify does unless you pass --slow"},
 			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndexEnvVar + " in an indexed Job"},
@@ -147,16 +147,16 @@ func (f *runFlags) setFlag(name string, value any) {
 	}
 }
 
-// rerunCommand returns a command line that repeats this run for only the given IDs. If ids is empty, the command uses --rerun.
-func (f *runFlags) rerunCommand(ids []string) string {
+// rerunCommand returns a command line that repeats this run for only what the given flags select. Without any, the command uses --rerun.
+func (f *runFlags) rerunCommand(selection []string) string {
 	arguments := append([]string{"run"}, f.optionTable.Arguments(f.flagSet, options.NoRerun)...)
-	if len(ids) == 0 {
+	if len(selection) == 0 {
 		if f.Certificate {
 			return "" // do not suggest --rerun, which cannot produce a certificate
 		}
 		return commandLine(append(arguments, "--rerun", f.ReportDir))
 	}
-	return commandLine(append(arguments, "--focus", strings.Join(ids, ",")))
+	return commandLine(append(arguments, selection...))
 }
 
 func commandLine(arguments []string) string {

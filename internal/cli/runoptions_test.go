@@ -58,7 +58,7 @@ func TestEveryOptionOnEveryTierAppliesWarnsOrIsRejected(t *testing.T) {
 func TestTheRerunCommandMeansWhatWasRun(t *testing.T) {
 	f := parsedFlags(t, "--tier=cluster", "--disposable=false", "--slow", "--context", "it's", "--suite=proxy", "--metrics=m", "--seed=5")
 	want := `conformance run --tier cluster --slow --seed 5 --disposable=false --context 'it'"'"'s' --focus a,b`
-	if got := f.rerunCommand([]string{"a", "b"}); got != want {
+	if got := f.rerunCommand([]string{"--focus", "a,b"}); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

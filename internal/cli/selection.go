@@ -90,7 +90,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	for _, s := range f.cluster.checkClassesToRun {
 		c.Sharing = append(c.Sharing, check.Sharing(s))
 	}
-	if f.Tier == tierReference && len(f.reference.faults) == 0 && f.Explore == 0 && !f.flagSet.Changed("slow") {
+	if f.Tier == tierReference && len(f.reference.faults) == 0 && !f.Searches() && !f.flagSet.Changed("slow") {
 		c.Slow = true // slow checks take only seconds on the reference
 	}
 	c.OtherRanges = f.Tier == tierKind || f.cluster.kindName != "" // on kind, a check can start its own API server with any Service CIDR

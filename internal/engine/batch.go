@@ -20,6 +20,7 @@ type batchMember struct {
 	// scenarioObjects writes the scenario's API objects, and knows their names, addresses and ports.
 	scenarioObjects *scenario.Applier
 	serviceNames    []string // of the Services that it has written so far
+	statesDone      int
 	// isControl marks a plain Service whose only purpose is to show that the proxies have caught up.
 	isControl bool
 	// lastBackendByProbe maps each probe to the number of the backend that last answered it.
@@ -133,7 +134,7 @@ func (st *Stage) awaitTrials(ctx context.Context, what string, trials []probeTri
 	ginkgo.GinkgoHelper()
 	failed := st.alreadyFailedMusts()
 	repeats := func(t *probeTrial, id spec.ID) bool {
-		return !t.isControl && failed.requirementRepeatedBy(t.probe, id) != ""
+		return !t.isControl && (failed.requirementRepeatedBy(t.probe, id) != "" || st.isTolerated(id))
 	}
 	if !slices.ContainsFunc(trials, func(t probeTrial) bool {
 		return slices.ContainsFunc(t.requirements, func(id spec.ID) bool { return t.isKnownToBreak(id) || repeats(&t, id) })
@@ -161,10 +162,11 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 		}
 		write := func() {
 			for _, m := range active {
-				// A rejection is tolerated if the state requests a specific cluster IP, because another API client may have taken that IP.
+				// A rejection is tolerated if the state requests a specific cluster IP, because another API client may have taken that IP. A search
+				// drops the history and goes on.
 				state := &m.States[index]
-				accepted, lostNodePort := st.applyState(ctx, m.scenarioObjects, index, countsInResults && !st.isDiagnosing && !state.Epilogue && !state.Contends())
-				m.rejected, m.lostNodePort = !accepted, lostNodePort
+				accepted, lostNodePort := st.applyState(ctx, m.scenarioObjects, index, countsInResults && !st.isDiagnosing && !state.Epilogue && !state.Contends() && (st.search == nil || m.isControl))
+				m.rejected, m.lostNodePort, m.statesDone = !accepted, lostNodePort, index+1
 				for _, svc := range m.scenarioObjects.Stored() {
 					m.serviceNames = append(m.serviceNames, svc.Name)
 				}

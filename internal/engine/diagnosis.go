@@ -119,7 +119,7 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 			}
 		}
 	}
-	if canSync && st.env.AwaitIngress == nil { // do not shrink if each attempt would provision a load balancer
+	if canSync && st.env.AwaitIngress == nil && !st.isReplaying { // do not shrink if each attempt would provision a load balancer
 		d.deadline = st.now().Add(shrinkTimePerCheck)
 		all = d.retestWithoutAffinity(ctx, all)
 	}
@@ -137,7 +137,10 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 			r.Context = st.reportContextOf(&c.finding, all)
 			r.Context.Commands = r.Commands
 		}
-		reported = append(reported, r)
+		if reported = append(reported, r); st.search != nil {
+			r.Observations[0].Shrunk = false // a baseline must list the shrunk case too, because the next search meets the bug in other histories
+			st.search.Report(r, c.history())
+		}
 	}
 	return reported
 }
@@ -154,8 +157,7 @@ func (st *Stage) plainServicesWork(ctx context.Context, all []finding) bool {
 func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding) (finding, bool) {
 	ginkgo.GinkgoHelper()
 	f := originalFinding
-	timed := f.requirement == spec.ProxyAffinityTimeout || f.requirement == spec.ProxyAffinityTimeoutDefault // too slow to shrink: each attempt would wait for dozens of affinity timeouts
-	if !d.deadline.IsZero() && !timed && !f.isControl && !f.isKnownDeviation() && d.repeatedRequirement(&f) == "" {
+	if !d.deadline.IsZero() && !f.isTimed() && !f.isControl && !f.isKnownDeviation() && d.repeatedRequirement(&f) == "" {
 		f = d.shrink(ctx, f, d.shrinkDeadline())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone

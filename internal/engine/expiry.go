@@ -56,7 +56,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 		return seen
 	}
 	st.unrelatedTraffic.endBatch() // stop probing unrelated open connections, because they need not survive the idle periods
-	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand()}
+	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand(), Limit: st.sessionWatchLimit}
 	w.Connect = func(due []int) (backends []string) {
 		check.Progress(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
 		var probes []candidate.Probe
@@ -95,7 +95,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	}
 	for _, timeout := range slices.Sorted(maps.Keys(held)) {
 		check.Record(fmt.Sprintf("timeout of %.0f s", timeout.Seconds()), "%d connections within it kept their pod, and %d clients moved after it", held[timeout], expired[timeout])
-		if st.testsSessionTimeouts && !failed && (held[timeout] == 0 || expired[timeout] == 0 && timeout < sessions.Budget) && !slices.ContainsFunc(seen, hasFailed) {
+		if st.testsSessionTimeouts && st.search == nil && !failed && (held[timeout] == 0 || expired[timeout] == 0 && timeout < sessions.Budget) && !slices.ContainsFunc(seen, hasFailed) {
 			check.TooSlow("too few clients reconnected in time to test a session affinity timeout of %s", timeout)
 		}
 	}

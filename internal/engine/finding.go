@@ -74,6 +74,11 @@ func (f *finding) showsNoEndpoints() bool {
 	return f.reportedCase.Facts.Observed == bug.NoAnswer || f.reportedCase.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
 }
 
+// isTimed reports whether f is too slow to shrink, because each attempt would wait for dozens of affinity timeouts.
+func (f *finding) isTimed() bool {
+	return f.requirement == spec.ProxyAffinityTimeout || f.requirement == spec.ProxyAffinityTimeoutDefault
+}
+
 func (f *finding) requirementLevel() int { return bug.Level(f.requirement) }
 
 // diagnosisOrder returns a sort key. Findings with a lower key are diagnosed first, because they are more likely to show the root cause.

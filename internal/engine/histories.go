@@ -75,48 +75,12 @@ func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
 	st.RunScenarios(ctx, all, len(all), 0, "")
 }
 
-// Explore runs new random histories (multi-step scenarios) until the time for exploring is up or one of them fails.
-func (st *Stage) Explore(ctx context.Context) {
-	ginkgo.GinkgoHelper()
-	world, count := st.World(), 0
-	var scenarios []scenario.Scenario
-	var findings []finding
-	st.net.Explore(func() bool {
-		scenarios = world.Colliding(st.net.Rand())[1:] // skip the first history, which is not random
-		st.prepareHistories(ctx, len(scenarios))
-		st.pickFreeNodePort = nodePortPicker(st.net)
-		if count == 0 {
-			st.prepareEnvironment(ctx, scenarios)
-			st.monitorUnrelatedTraffic(ctx)
-		}
-		scenarios = slices.DeleteFunc(scenarios, st.needsUnstartedBackend)
-		count += len(scenarios)
-		for _, s := range scenarios {
-			st.tally.statesPlanned += len(s.States)
-		}
-		for _, batch := range st.splitIntoBatches(scenarios) {
-			findings = append(findings, st.runWithPortRetries(ctx, batch, true)...)
-		}
-		return len(findings) == 0
-	})
-	check.Record("histories", "%d; the last of them are counted below", count)
-	st.reportVerdict(ctx, scenarios, len(scenarios), 0, findings)
-}
-
-func (tb *testbed) needsUnstartedBackend(s scenario.Scenario) bool {
-	for number := range tb.env.BackendsOf([]scenario.Scenario{s}, tb.net.HostPort) {
-		if tb.env.Backends[number].Name == "" {
-			return true
-		}
-	}
-	return false
-}
-
 // prepareHistories prepares st for multi-step scenarios. They request cluster IPs from the dynamic band, because other checks use the static band.
 func (st *Stage) prepareHistories(ctx context.Context, count int) {
 	ginkgo.GinkgoHelper()
 	cidr := st.net.CIDROf(st.net.PrimaryFamily())
 	bands, taken := check.BandsOf(cidr), map[netip.Addr]bool{}
+	st.requestedClusterIPs = taken
 	st.runsHistories, st.env.FreeClusterIPs = true, func() []netip.Addr {
 		used := st.net.AddressesInUse(ctx, cidr)
 		maps.Copy(used, taken)

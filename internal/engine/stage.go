@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/searching"
 	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
@@ -21,6 +22,11 @@ type Stage struct {
 	tally            tally // counts of the states and probes tested so far
 	unrelatedTraffic *unrelatedTrafficMonitor
 	now              func() time.Time // the clock that limits shrinking
+
+	// search is set if the check searches at random. toleratedFailures then lists the kinds of failure after which it has gone on.
+	search            *searching.Search
+	toleratedFailures []toleratedFailure
+	sessionWatchLimit time.Duration // if set, it shortens sessions.Budget
 }
 
 // stageMode holds the options that control how a Stage writes and probes its scenarios.
@@ -40,6 +46,8 @@ type stageMode struct {
 	usesSingleBatch, testsSessionTimeouts bool
 	// isDiagnosing is set during diagnosis, when the scenarios are edited versions of the planned ones and the API server may reject them.
 	isDiagnosing bool
+	// isReplaying is set for a saved history, which has been shrunk already.
+	isReplaying bool
 }
 
 // NewStage returns a scenario runner that uses the first three nodes. It starts nothing yet.

@@ -21,16 +21,17 @@ import (
 
 // testbed holds the pods, nodes, addresses and ports on which scenarios run.
 type testbed struct {
-	net                *check.Network
-	env                scenario.Environment
-	cluster            oracle.Cluster
-	convergenceTimeout time.Duration // how long a change may take
-	omitsTopologyHints bool          // if set, scenarios use no topology hints
-	usedSlotCount      int           // the number of scenarios so far; a scenario's number (slot) selects its names and addresses
-	pickFreeNodePort   func(context.Context) int32
-	sawLeakedPort      bool // whether the server has refused a node port that no Service has
-	onLastPortAttempt  bool // whether a scenario that loses its node port now will not run again
-	sawLostAffinity    bool // whether a client has lost its session although nothing had changed
+	net                 *check.Network
+	env                 scenario.Environment
+	cluster             oracle.Cluster
+	convergenceTimeout  time.Duration // how long a change may take
+	omitsTopologyHints  bool          // if set, scenarios use no topology hints
+	usedSlotCount       int           // the number of scenarios so far; a scenario's number (slot) selects its names and addresses
+	pickFreeNodePort    func(context.Context) int32
+	requestedClusterIPs map[netip.Addr]bool // those that histories have been given
+	sawLeakedPort       bool                // whether the server has refused a node port that no Service has
+	onLastPortAttempt   bool                // whether a scenario that loses its node port now will not run again
+	sawLostAffinity     bool                // whether a client has lost its session although nothing had changed
 	// sourcePorts holds the consecutive source ports assigned to probes with SamePort, keyed by client and destination.
 	sourcePorts     map[candidate.Probe]int
 	firstSourcePort int

@@ -131,6 +131,8 @@ func listsOtherBackends(state *scenario.State, p scenario.Probe, out *oracle.Out
 func (st *Stage) recordObservation(ctx context.Context, t *probeTrial, o check.Observation, index int, countsInResults bool) {
 	ginkgo.GinkgoHelper()
 	switch {
+	case o.Failure != "" && t.probe.Former && st.isTakenElsewhere(ctx, t):
+		o.Outcomes = nil
 	case o.Failure != "":
 		overwritten, err := t.scenarioObjects.StatusOverwritten(ctx, t.probe.Service)
 		check.Must(err)

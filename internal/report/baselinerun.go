@@ -110,7 +110,7 @@ func isMust(id spec.ID) bool { q := spec.Default().Get(id); return q != nil && q
 func (r *Report) widenedRun(recorded *Experiment) *Experiment {
 	own := r.experiment()
 	switch {
-	case !r.ranWholeSelection() || r.Selection.ExploreSeconds > 0 || own.validate() != nil:
+	case !r.ranWholeSelection() || r.Selection.Searches() || own.validate() != nil:
 		return recorded
 	case recorded == nil || own.includes(*recorded):
 		return &own

@@ -68,12 +68,9 @@ func (r *Report) Defect(id spec.ID, script []byte) ([]byte, error) {
 		fmt.Fprintf(&b, "This script needs bash and kubectl, and exits 1 if the bug shows. The steps are at its top.\n\n"+
 			"<details><summary>reproduce.sh</summary>\n\n%sbash\n%s%s\n\n</details>\n\n", fence, script, fence)
 	}
-	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(r.Focus(id)), r.environmentMarkdown())
+	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG %s\n```\n\n## Environment\n\n%s", shellescape.QuoteCommand(r.RerunArguments(id)), r.environmentMarkdown())
 	return []byte(b.String()), nil
 }
-
-// Focus returns the value of --focus that tests a failed requirement again.
-func (r *Report) Focus(id spec.ID) string { return strings.Join(r.focusPatterns(id), ",") }
 
 // Transcript returns what the check did until it failed requirement id, or nil. Earlier releases kept a transcript of traffic
 // with the Failure, and no script is made from that.

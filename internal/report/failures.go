@@ -24,9 +24,9 @@ const (
 	maxOneLineLength    = 160
 )
 
-// WriteFailures prints each failure that is not a known deviation, MUST requirements first. rerunCommand builds a command line from --focus
-// patterns. If it is nil, no rerun command is printed.
-func (r *Report) WriteFailures(w io.Writer, p Palette, rerunCommand func(ids []string) string) {
+// WriteFailures prints each failure that is not a known deviation, MUST requirements first. rerunCommand builds a command line from the
+// flags that select a failure. If it is nil, no rerun command is printed.
+func (r *Report) WriteFailures(w io.Writer, p Palette, rerunCommand func(selection []string) string) {
 	r.WriteFailuresOf(w, p, "", rerunCommand)
 }
 
@@ -51,7 +51,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, rerunComma
 		case rerunCommand == nil:
 			v.Rerun = ""
 		default:
-			v.Rerun = rerunCommand(v.Check.rerunFocus()) + v.rerunFlags
+			v.Rerun = rerunCommand(r.rerunArguments(v.Check, v.Requirement.ID)) + v.rerunFlags
 		}
 		var script []detail
 		if v.hasScript && path != "" {
@@ -146,12 +146,12 @@ func (c *CheckVerdict) BrokenMusts() []spec.ID {
 	})
 }
 
-// focusPatterns returns the --focus patterns that rerun just the simplest check that failed requirement id. The ID itself would be a wider
+// RerunArguments returns the flags that rerun just the simplest check that failed requirement id. The ID itself would be a wider
 // pattern, which selects every check that can fail the requirement.
-func (r *Report) focusPatterns(id spec.ID) []string {
+func (r *Report) RerunArguments(id spec.ID) []string {
 	checks, err := r.SimplestChecks(id)
 	if err != nil {
-		return []string{string(id)}
+		return []string{"--focus", string(id)}
 	}
-	return checks[0].rerunFocus()
+	return r.rerunArguments(checks[0], id)
 }

@@ -77,7 +77,7 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 		v.rerunFlags = " --strict"
 	}
 	v.Findings = appendDetail(v.Findings, "Cause", r.explainingMisconfigurations(&v)...)
-	v.Rerun = r.rerun(v.Check) + v.rerunFlags
+	v.Rerun = r.rerun(v.Check, id) + v.rerunFlags
 	return v
 }
 
@@ -97,7 +97,7 @@ func (r *Report) proxyModeDeviation(c *CheckVerdict, id spec.ID) *Expectation {
 	return nil
 }
 
-func (r *Report) rerun(c *CheckVerdict) string {
+func (r *Report) rerun(c *CheckVerdict, id spec.ID) string {
 	arguments := []string{"conformance", "run", "--tier", cmp.Or(r.Candidate.Tier, "cluster"), "--seed", fmt.Sprint(r.Seed)}
 	if len(r.Candidate.Faults) > 0 {
 		arguments = append(arguments, "--fault", strings.Join(r.Candidate.Faults, ","))
@@ -111,7 +111,7 @@ func (r *Report) rerun(c *CheckVerdict) string {
 	if i := slices.Index(arguments[:len(arguments)-1], "--seed"); i >= 0 && c.Seed != 0 {
 		arguments[i+1] = fmt.Sprint(c.Seed)
 	}
-	return shellescape.QuoteCommand(append(arguments, "--focus", strings.Join(c.rerunFocus(), ",")))
+	return shellescape.QuoteCommand(append(arguments, r.rerunArguments(c, id)...))
 }
 
 // failureViews returns a view for each distinct failure of the check, regardless of the results of other checks.

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -139,8 +140,8 @@ func CheckFolder(dir string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// Add keeps a result.
-func (f *Folder) Add(r *result.Result) error { return f.keep(r) }
+// Add keeps a result. It replaces an earlier one of the same search.
+func (f *Folder) Add(r *result.Result) error { return errors.Join(f.keep(r), f.writeFindings(r)) }
 
 // keep writes a line that a crash leaves.
 func (f *Folder) keep(what any) error {
@@ -159,6 +160,9 @@ func (f *Folder) Finish(r *Report) ([]string, error) {
 		return nil, fmt.Errorf("write report: %w", err)
 	}
 	paths, err := r.WriteFaces(f.dir, Faces...)
+	for i := range r.Checks {
+		err = cmp.Or(err, f.writeFindings(&r.Checks[i].Result))
+	}
 	if err != nil {
 		return paths, err
 	}

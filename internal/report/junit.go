@@ -116,7 +116,7 @@ func (r *Report) junitSuites() []junitSuite {
 		}
 		j.Name = result.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
 		if j.Failure != nil && c.Failure != nil {
-			j.Failure.Text += printable("\nrerun: " + r.rerun(c) + "\n")
+			j.Failure.Text += printable("\nrerun: " + r.rerun(c, "") + "\n")
 		}
 		suites[len(suites)-1].add(j, c.Seconds)
 	}

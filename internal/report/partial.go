@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -58,7 +59,7 @@ func openPartial(path string) (*Report, error) {
 			}
 			return nil, fmt.Errorf("%s:%d: %w", path, i+2, err)
 		}
-		results = append(results, r)
+		results = append(slices.DeleteFunc(results, func(interim result.Result) bool { return interim.Search != nil && interim.Check == r.Check }), r)
 	}
 	r := Build(run, results)
 	if problems := r.Problems(); len(problems) > 0 {

@@ -135,6 +135,8 @@ func (m *retester) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment)
 	own := m.experiment()
 	own.Seed, failedRun.Seed = cmp.Or(c.Seed, own.Seed), cmp.Or(f.check.Seed, failedRun.Seed)
 	switch {
+	case f.check.Search != nil:
+		return whyNotSearched(c, f, own.Seed == failedRun.Seed)
 	case f.dependsOnSeed() && own.Seed != failedRun.Seed:
 		return fmt.Sprintf("the cases that failed need --seed %d", failedRun.Seed)
 	case f.dependsOnSeed() && !own.generatesCasesOf(failedRun):
@@ -228,7 +230,7 @@ func (m *retester) passedInCheckOf(x *Expectation) bool {
 func (m *retester) retestedCasesOf(x *Expectation) bool {
 	k, fromBaseline := x.known(), x.Own && m.baselineRun != nil
 	switch s := cmp.Or(m.Selection, &Selection{}); {
-	case fromBaseline && !m.experiment().generatesCasesOf(*m.baselineRun):
+	case s.Searches(), x.Check == bug.Searches, fromBaseline && !m.experiment().generatesCasesOf(*m.baselineRun):
 		return false
 	case x.Listed && x.Check != bug.Invariants:
 		return m.decidedCheckOf(x)

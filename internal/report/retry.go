@@ -145,7 +145,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 func (m *retester) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == result.NonConformant:
-	case old.Failure != nil && old.Seed != m.Seed:
+	case old.Failure != nil && old.Seed != m.Seed && old.Search == nil:
 		return fmt.Sprintf("it failed with --seed %d", old.Seed)
 	case old.Failure != nil:
 		for _, f := range old.failures() {

@@ -28,6 +28,9 @@ type Selection struct {
 	Smoke bool `json:"smoke,omitempty"`
 	// ExploreSeconds is how long the run tested random sequences of operations (--explore) instead of running the regular checks.
 	ExploreSeconds float64 `json:"exploreSeconds,omitempty"`
+	// Replay lists the paths of --replay. ReportDir is where a search saved its findings.
+	Replay    []string `json:"replay,omitempty"`
+	ReportDir string   `json:"reportDir,omitempty"`
 	// WithoutPods is set if the user told the run to start no pods, and so to test no traffic.
 	WithoutPods bool `json:"withoutPods,omitempty"`
 	// OfOneCluster is set in the report of one of a run's clusters, which Merge combines with the others.
@@ -70,7 +73,7 @@ type Shard struct {
 
 // Partial reports whether the selection omits something that the implementation claims to support, or the report is merged from several runs.
 func (s *Selection) Partial() bool {
-	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0 || s.ExploreSeconds > 0
+	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0 || s.Searches()
 }
 
 // names reports whether the selection explicitly claims the given profile or feature, rather than including it by default.

@@ -84,6 +84,7 @@ func (r *Report) summary() []summaryRow {
 		{"not-applicable", "na", r.notApplicableItems()},
 		{"of-requirements", "", r.countItems()},
 		{"of-profiles", "", r.profileItems()},
+		{"searches", "", r.searchItems()},
 		{"residue", "", leaks},
 		{"note", "", notes},
 		{"run", "", r.runItems()},

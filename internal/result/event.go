@@ -26,6 +26,8 @@ type Event struct {
 	Postponed string `json:"postponed,omitempty"`
 	// Step says how far a check is that has already started. Such events are sent only with Setup.ReportSteps.
 	Step *Step `json:"step,omitempty"`
+	// Interim, beside an empty Step, is the result that a search has if it is killed now.
+	Interim *Result `json:"interim,omitempty"`
 }
 
 // DisplayName is the name of the check and, if it has one, its range.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -80,13 +81,15 @@ type Result struct {
 	Requests []string `json:"-"`
 	Reason   string   `json:"reason,omitempty"` // why the verdict is unknown, not judged or not applicable
 	// JudgedBy is what would decide a check that is not judged, such as "--slow"; empty where nothing is known that would.
-	JudgedBy       string        `json:"judgedBy,omitempty"`
-	Failure        *Failure      `json:"failure,omitempty"`
-	Evidence       []Evidence    `json:"evidence,omitempty"`
-	Convergence    []Convergence `json:"convergence,omitempty"`
-	Seconds        float64       `json:"seconds"`
-	TimeoutSeconds float64       `json:"timeoutSeconds"` // the bound that was in force
-	Location       string        `json:"location"`       // file:line of the check
+	JudgedBy    string        `json:"judgedBy,omitempty"`
+	Failure     *Failure      `json:"failure,omitempty"`
+	Evidence    []Evidence    `json:"evidence,omitempty"`
+	Convergence []Convergence `json:"convergence,omitempty"`
+	// Search is set by a check with the option Exploring. Its Go type is not a stable API.
+	Search         *search.Record `json:"search,omitempty"`
+	Seconds        float64        `json:"seconds"`
+	TimeoutSeconds float64        `json:"timeoutSeconds"` // the bound that was in force
+	Location       string         `json:"location"`       // file:line of the check
 }
 
 // Omission is a kind of case that the environment does not allow, such as those of an external client.

@@ -167,7 +167,7 @@ func (p *allocationRange) testAllocation(ctx context.Context, requestCase plan.C
 		}
 		for _, v := range found {
 			if v.Breaks[0] != id || seen > 1 || band == nil {
-				p.report(v)
+				p.report(p.experimentRun, v)
 			}
 		}
 		if wrong && band != nil && seen == 1 {

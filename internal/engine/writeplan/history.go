@@ -16,33 +16,63 @@ import (
 // writeSequence is a sequence of writes to a few Services that compete for cluster IPs and node ports.
 type writeSequence struct {
 	steps []plan.Step
-	// drawNextStep, if set, picks a further random step during the first run. It returns false once the sequence is long enough.
-	drawNextStep func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
+	// drawNextStep, if set, picks the steps of the first run. It also returns a function to call if the step was sent.
+	drawNextStep func(services [plan.HistoryServices]*corev1.Service) (plan.Step, func())
 	// checksOwnershipOnlyAtEnd postpones the test of who holds each IP and port until after the last step, which shortens the failure report.
 	checksOwnershipOnlyAtEnd bool
 }
 
-// run sends the steps until one fails. It keeps only the steps that it has sent, so that a rerun sends the same requests.
+// maxDrawsPerStep ends a history of which the implementation supports almost no step.
+const maxDrawsPerStep = 100
+
+// run sends the steps until one shows a new bug. It keeps only the steps that it has sent, so that a rerun sends the same requests.
+//
+// Rivals would send most requests of a drawn history if they asked for every value after every step. A value that is wrongly free usually stays
+// so. So they ask only for the values of the step's Service, and only if the step could have touched them, and for all values at the end.
 func (h *writeSequence) run(ctx context.Context, t *experimentRun) {
-	state, planned := &writeSequenceState{experimentRun: t}, h.steps
+	state, planned, draw := &writeSequenceState{experimentRun: t}, h.steps, h.drawNextStep
 	defer state.refreshCreatedServices()
-	h.steps = nil
-	for i := 0; !state.isStateUnknown && !t.cp.Violating(); i++ {
-		var step plan.Step
-		ok := i < len(planned)
-		if ok {
-			step = planned[i]
-		} else if h.drawNextStep != nil {
-			step, ok = h.drawNextStep(state.services, len(h.steps))
-		}
-		if !ok {
-			break
-		}
-		if state.send(ctx, step, !h.checksOwnershipOnlyAtEnd || i == len(planned)-1) {
-			h.steps = append(h.steps, step)
+	h.steps, h.drawNextStep = nil, nil
+	for i, step := range planned {
+		if state.goesOn() && state.send(ctx, step) {
+			if h.steps = append(h.steps, step); !state.isStateUnknown && (!h.checksOwnershipOnlyAtEnd || i == len(planned)-1) {
+				state.checkValues(ctx, step.Service, true)
+			}
 		}
 	}
-	h.drawNextStep = nil
+	for i := 0; draw != nil && len(h.steps) < historyStepCount && i < maxDrawsPerStep*historyStepCount && state.goesOn(); i++ {
+		step, sent := draw(state.services)
+		if !state.send(ctx, step) {
+			continue
+		}
+		sent()
+		h.steps = append(h.steps, step)
+		if last := len(h.steps) == historyStepCount; !state.isStateUnknown && (last || state.mayHaveTouchedValues(step)) {
+			state.checkValues(ctx, step.Service, last)
+		}
+	}
+}
+
+// goesOn reports whether the next step can be sent. That is so after a wrong value that has been reported before, such as a known wrong default.
+func (s *writeSequenceState) goesOn() bool {
+	return !s.isStateUnknown && !slices.ContainsFunc(s.cp.Violations(), func(v check.Violation) bool { return v.Field == "" || v.Kind == "" || !s.reportedKeys[s.keyOf(v)] })
+}
+
+// mayHaveTouchedValues reports whether the last step allocated, released or requested a value, or else whether it is among a quarter of the steps.
+func (s *writeSequenceState) mayHaveTouchedValues(step plan.Step) bool {
+	return !slices.Equal(writes.Held(s.before), writes.Held(s.services[step.Service])) || len(s.requestedValues) > 0 || step.Turn%4 == 0
+}
+
+// checkValues has rivals request the values that the Service of the last step holds or has released and, if all is set, those of the other Services.
+func (s *writeSequenceState) checkValues(ctx context.Context, service int, all bool) {
+	s.checkHeldAndReleasedValues(ctx, s.before, s.services[service])
+	s.requestedValues = nil
+	for i, other := range s.services {
+		if all && i != service {
+			s.checkHeldAndReleasedValues(ctx, other, other)
+		}
+	}
+	check.Asserted()
 }
 
 func (h *writeSequence) isComposed() bool { return true }
@@ -67,6 +97,7 @@ func (h *writeSequence) simplerVariants() (variants []experiment) {
 type writeSequenceState struct {
 	*experimentRun
 	services       [plan.HistoryServices]*corev1.Service
+	before         *corev1.Service // the Service of the last step, before that step
 	releasedValues []writes.Value
 	isStateUnknown bool // set once the state of a Service is unknown
 }
@@ -91,7 +122,7 @@ func (s *writeSequenceState) valuesOfOtherServices(service int) (values []writes
 }
 
 // send sends a step and checks its result. It returns false if the step does not apply to the current state of its Service.
-func (s *writeSequenceState) send(ctx context.Context, step plan.Step, probe bool) bool {
+func (s *writeSequenceState) send(ctx context.Context, step plan.Step) bool {
 	before := s.services[step.Service]
 	if (before == nil) != (step.Kind != nil) {
 		return false
@@ -112,16 +143,7 @@ func (s *writeSequenceState) send(ctx context.Context, step plan.Step, probe boo
 	} else if before != nil {
 		s.awaitCache(ctx, after)
 	}
-	if probe {
-		s.checkHeldAndReleasedValues(ctx, before, after)
-		s.requestedValues = nil
-		for i, other := range s.services {
-			if i != step.Service {
-				s.checkHeldAndReleasedValues(ctx, other, other)
-			}
-		}
-		check.Asserted()
-	}
+	s.before = before
 	return true
 }
 
@@ -152,7 +174,7 @@ func (s *writeSequenceState) write(ctx context.Context, step plan.Step) (after *
 // chooseRequestedValues chooses the IPs and ports that an update requests, and reports whether the documentation defines the update's result.
 func (s *writeSequenceState) chooseRequestedValues(step plan.Step, others []writes.Value) bool {
 	c, stored := &s.cases[0], s.env.Stored
-	if c.Change.Invalid || c.Change == plan.Deletion {
+	if c.Change.Invalid || c.Change == plan.Deletion || c.Verb == plan.Create {
 		return true
 	}
 	taken := slices.IndexFunc(others, func(v writes.Value) bool { return v.Port != 0 })

@@ -63,18 +63,21 @@ type competingRequest struct {
 	resemblance plan.Resemblance
 }
 
-// competingRequestsFor returns the ways for another Service to request v: all of them if the case sets EveryRival, or else the create that its Turn selects.
+// competingRequestsFor returns the ways for another Service to request v: all of them if the case sets EveryRival, or else the one that its Turn selects.
 func (t *experimentRun) competingRequestsFor(v writes.Value) (all []competingRequest) {
 	c := t.cases[0]
 	for _, requestCase := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {
 		for resemblance := range plan.Resemblance(plan.Resemblances) {
-			if (requestCase.Verb == plan.Create || c.EveryRival && resemblance != plan.Clone) && t.supports(requestCase) {
+			if (requestCase.Verb == plan.Create || (c.EveryRival || c.AnyRival && c.Turn%8 == 0) && resemblance != plan.Clone) && t.supports(requestCase) {
 				all = append(all, competingRequest{requestCase, resemblance})
 			}
 		}
 	}
 	if c.EveryRival || len(all) == 0 {
 		return all
+	}
+	if c.AnyRival {
+		c.Turn /= 8
 	}
 	return all[c.Turn%len(all):][:1]
 }
@@ -132,7 +135,9 @@ func (t *experimentRun) expectFree(ctx context.Context, v writes.Value, before, 
 			}) == nil
 		}
 	})
-	ok = ok || free()
+	if ok = ok || free(); !ok {
+		t.leakedValue = &v
+	}
 	subject := fmt.Sprintf("a request for %s, which no Service holds", v)
 	switch {
 	case ok && v.IP.IsValid():

@@ -26,7 +26,7 @@ func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	check.Deciding(func() {
 		for _, t := range owners {
 			for _, v := range cp.Trial(func() { t.checkHeldAndReleasedValues(ctx, t.env.Stored, t.env.Stored) }) {
-				r.report(v)
+				r.report(t, v)
 			}
 			t.cleanUp(ctx)
 			check.Asserted()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/searching"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
@@ -109,10 +110,13 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 type runner struct {
 	cp *check.ControlPlane
 	*freeValueSource
-	reportedKeys          map[string]bool    // the Violation.Key of each violation reported so far
+	reportedKeys          map[string]bool    // the key of each violation reported so far
 	subsetsRun            map[[3]string]bool // the cases that runSubsets has run, keyed by kind, change and verb
 	competingRequestCount int                // the number of requests sent for a value that another Service holds or has released
 	otherNamespace        string             // the namespace for competing Services that have the same name as the Service under test
+	// search is set if the check searches at random. withoutNodePorts keeps it from using node ports.
+	search           *searching.Search
+	withoutNodePorts bool
 }
 
 func newRunner(cp *check.ControlPlane) *runner {
@@ -121,7 +125,7 @@ func newRunner(cp *check.ControlPlane) *runner {
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.
 func (r *runner) supports(c plan.Case) bool {
-	return (!c.DualStack() || len(r.cp.Model().Families) == 2) && !slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) }) && r.versionSupports(c.Change)
+	return (!c.DualStack() || len(r.cp.Model().Families) == 2) && !slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) || r.withoutNodePorts && f == spec.FeatureNodePort }) && r.versionSupports(c.Change)
 }
 
 func (r *runner) versionSupports(c *plan.Change) bool {

@@ -51,7 +51,7 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	default:
 		left := r.runBatch(ctx, b[:half])
 		if !r.runBatch(ctx, b[half:]) && !left {
-			r.confirmAndReport(ctx, t)
+			r.confirm(ctx, t, r.report)
 		}
 	}
 	return len(r.reportedKeys) > before
@@ -101,7 +101,7 @@ func (r *runner) shrinkWhile(ctx context.Context, t *experimentRun, mayTry func(
 				t.dropViolationsExplainedBy(failed)
 			}
 		}
-		r.confirmAndReport(ctx, t)
+		r.confirm(ctx, t, r.report)
 	}
 	t.dropReportedViolations()
 	if simplest == nil && len(t.repeatedViolations) > 0 {
@@ -112,10 +112,11 @@ func (r *runner) shrinkWhile(ctx context.Context, t *experimentRun, mayTry func(
 
 func (t *experimentRun) dropReportedViolations() {
 	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
-		if t.reportedKeys[v.Key()] {
+		reported := t.reportedKeys[t.keyOf(v)]
+		if reported {
 			t.repeatedViolations = append(t.repeatedViolations, v)
 		}
-		return t.reportedKeys[v.Key()]
+		return reported
 	})
 }
 
@@ -143,8 +144,8 @@ func highestRequirementLevel(v check.Violation) (highest int) {
 // hold a requested value. If that happens to 1% of requests, the chance of six rejections in a row in any of a thousand cases is below check.FalseAlarm.
 const requiredRejections = 6
 
-// confirmAndReport reports the violations of run t: a wrong rejection only if it repeats in reruns, and any other violation at once.
-func (r *runner) confirmAndReport(ctx context.Context, t *experimentRun) {
+// confirm passes on the violations of run t: a wrong rejection only if it repeats in reruns, and any other violation at once.
+func (r *runner) confirm(ctx context.Context, t *experimentRun, confirmed func(*experimentRun, check.Violation)) {
 	runs := requiredRejections
 	if t.cases[0].Static { // rerun less often: this case uses the scarce IPs and ports of the static band, which no other check can be holding
 		runs = 2
@@ -154,7 +155,7 @@ func (r *runner) confirmAndReport(ctx context.Context, t *experimentRun) {
 		for _, v := range t.newViolations {
 			always := slices.ContainsFunc(pending, func(w check.Violation) bool { return w.Key() == v.Key() })
 			if !t.keysNeedingRepeat[v.Key()] || always && run == runs {
-				r.report(v)
+				confirmed(t, v)
 			} else if always {
 				repeated = append(repeated, v)
 			}
@@ -171,9 +172,23 @@ func (r *runner) confirmAndReport(ctx context.Context, t *experimentRun) {
 	}
 }
 
-func (r *runner) report(v check.Violation) {
-	if !r.reportedKeys[v.Key()] {
-		r.reportedKeys[v.Key()] = true
+// keyOf identifies the bug behind v. A search goes on after a known bug, which must not stand in for another with the same symptom.
+func (r *runner) keyOf(v check.Violation) string {
+	if r.search != nil && r.search.IsKnown(v) {
+		return "known " + v.Key()
+	}
+	return v.Key()
+}
+
+// report reports violation v of run t, unless its bug has been reported.
+func (r *runner) report(t *experimentRun, v check.Violation) {
+	key := r.keyOf(v)
+	if r.reportedKeys[key] {
+		return
+	}
+	if r.reportedKeys[key] = true; r.search == nil {
 		r.cp.Report(v)
+	} else if f, ok := r.search.FindingOf(v); ok {
+		r.search.Report(f, t.experiment.(*writeSequence).steps)
 	}
 }

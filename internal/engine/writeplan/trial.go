@@ -37,6 +37,8 @@ type experimentRun struct {
 	requestedValues []writes.Value
 	// contestedValue is the value of another Service that a case with plan.ValueInUse requests.
 	contestedValue *writes.Value
+	// leakedValue is a value that the server refused although no Service held it.
+	leakedValue *writes.Value
 	// addressUIDs maps each cluster IP to the UID that its IPAddress object had before the write.
 	addressUIDs map[writes.Value]types.UID
 

@@ -54,6 +54,9 @@ func (e *Environment) Place(slot int, s Scenario) *Applier {
 	}
 }
 
+// Scenario returns the scenario that p applies.
+func (p *Applier) Scenario() Scenario { return p.scenario }
+
 // Stored returns the existing Services as the API server returned them, keyed by ID. The caller must not modify them.
 func (p *Applier) Stored() map[int]*corev1.Service { return p.storedServices }
 

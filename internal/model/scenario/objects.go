@@ -141,7 +141,7 @@ func nilIfZero[T comparable](value T) *T {
 func (p *Applier) buildPort(v *Service, index int, port Port) corev1.ServicePort {
 	out := corev1.ServicePort{
 		Name: port.Name, Protocol: port.Protocol, AppProtocol: nilIfZero(port.AppProtocol),
-		Port:       p.env.loadBalancerPort(cmp.Or(port.Number, int32(firstDefaultPort+(p.slot*MaxServices+v.ID)*maxUnnumberedPorts+index))),
+		Port:       p.env.loadBalancerPort(cmp.Or(port.Number, int32(firstDefaultPort+(p.slot%Slots*MaxServices+v.ID)*maxUnnumberedPorts+index))),
 		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
 	}
 	if v.Selector.inHostNetwork() {

@@ -2,7 +2,9 @@ package scenario
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -150,19 +152,16 @@ func (p *Applier) ClusterIP(id int, family corev1.IPFamily) netip.Addr {
 // Claims reports whether a Service of the current state has the cluster IP or node port that a probe is sent to.
 // The API server may immediately reassign an address that one Service has released to another Service.
 func (p *Applier) Claims(probe candidate.Probe) bool {
-	for _, svc := range p.storedServices {
-		for _, port := range svc.Spec.Ports {
-			if port.Protocol != probe.Protocol {
-				continue
-			}
-			for _, a := range parseAddresses(svc.Spec.ClusterIPs) {
-				if a.Is4() == probe.To.Addr().Is4() && port.NodePort == int32(probe.To.Port()) || netip.AddrPortFrom(a, uint16(port.Port)) == probe.To {
-					return true
-				}
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(p.storedServices)), func(svc *corev1.Service) bool { return Serves(svc, probe) })
+}
+
+// Serves reports whether a probe is sent to a cluster IP or node port of svc.
+func Serves(svc *corev1.Service, probe candidate.Probe) bool {
+	return slices.ContainsFunc(svc.Spec.Ports, func(port corev1.ServicePort) bool {
+		return port.Protocol == probe.Protocol && slices.ContainsFunc(parseAddresses(svc.Spec.ClusterIPs), func(a netip.Addr) bool {
+			return a.Is4() == probe.To.Addr().Is4() && port.NodePort == int32(probe.To.Port()) || netip.AddrPortFrom(a, uint16(port.Port)) == probe.To
+		})
+	})
 }
 
 func parseAddresses(texts []string) (addresses []netip.Addr) {

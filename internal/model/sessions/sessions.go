@@ -6,6 +6,7 @@
 package sessions
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -74,6 +75,8 @@ type Watch struct {
 	// Connect makes one connection for each session listed in indexes, and returns the backend of each, or "" for no answer.
 	Connect func(indexes []int) []string
 	Random  *rand.Rand
+	// Limit, if it is set and shorter than Budget, takes its place. The connections that would come later are not made.
+	Limit time.Duration
 
 	// previousFirstBackend maps each Session.Pool to the backend of the client that connected first in the previous round.
 	previousFirstBackend map[any]string
@@ -85,6 +88,7 @@ func (w *Watch) Run(all []Session) {
 	w.previousFirstBackend = map[any]string{}
 	first := w.connect(all, order)
 	start, paths := w.Now(), map[any]int{}
+	end := start + min(Budget, cmp.Or(w.Limit, Budget))
 	for _, i := range order {
 		s := &all[i]
 		s.Backend = first[i]
@@ -94,7 +98,7 @@ func (w *Watch) Run(all []Session) {
 			s.expireOnly = !s.holdOnly
 			paths[s.Groups[0]]++
 		}
-		s.scheduleNextConnection(start+Budget, true)
+		s.scheduleNextConnection(end, true)
 	}
 	groups := groupsOf(all)
 	for due := w.awaitDueSessions(all); len(due) > 0; due = w.awaitDueSessions(all) {
@@ -103,7 +107,7 @@ func (w *Watch) Run(all []Session) {
 		after := w.Now()
 		shared := map[any]bool{}
 		for _, i := range due {
-			all[i].scheduleNextConnection(start+Budget, all[i].recordConnection(backends[i], before, after))
+			all[i].scheduleNextConnection(end, all[i].recordConnection(backends[i], before, after))
 			shared[all[i].Pool] = shared[all[i].Pool] || all[i].Expired
 		}
 		for i := range all {

@@ -125,7 +125,7 @@ func verifySelection(r *report.Report) (findings []string) {
 	switch {
 	case s.MergedRuns > 0:
 		addFinding("the report merges %d runs; certify again", s.MergedRuns)
-	case s.ExploreSeconds > 0:
+	case s.Searches():
 		addFinding("only the random histories of --explore ran")
 	case s.Quick:
 		addFinding("only the checks of --quick ran")

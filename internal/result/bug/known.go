@@ -3,6 +3,7 @@ package bug
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
@@ -10,6 +11,12 @@ import (
 
 // Invariants takes the place of a check's ID for the cases with Facts.Invariant.
 const Invariants = "invariants"
+
+// Searches takes the place of a check's ID for the cases of a random search (--explore).
+const Searches = "searches"
+
+// isSearch reports whether the check with this name is a random search.
+func isSearch(check string) bool { return strings.Contains(check, ": explored: ") }
 
 // Known is the part of a known deviation that says which failures it accepts.
 type Known struct {
@@ -39,7 +46,9 @@ type Case struct {
 // observed, because the one that it is reported under can depend on shrinking and on other failures.
 func (c *Case) Listed() Known {
 	k := Known{Bug: Bug{Requirement: cmp.Or(c.Breaks, c.Requirement), Pattern: c.Pattern()}, Check: Invariants, Own: true, Listed: true}
-	if !c.Invariant {
+	if isSearch(c.Check) && !c.Invariant {
+		k.Check = Searches
+	} else if !c.Invariant {
 		k.Check = checkid.Of(c.Check)
 	}
 	return k
@@ -48,6 +57,9 @@ func (c *Case) Listed() Known {
 // Accepts reports whether the known deviation accepts a failed case. It is the only matcher: verdicts, baselines, comparisons of reports and the
 // shortened waits of running checks all use it.
 func (k *Known) Accepts(c *Case) bool {
+	if k.Listed && isSearch(c.Check) {
+		return k.Requirement == cmp.Or(c.Breaks, c.Requirement) && k.forSearch().Matches(c.Facts)
+	}
 	if k.Listed {
 		return k.Requirement == cmp.Or(c.Breaks, c.Requirement) && k.Matches(c.Facts) && k.Check == c.Listed().Check
 	}
@@ -62,10 +74,17 @@ func (k *Known) Accepts(c *Case) bool {
 	return k.Names(c.Requirement) || tested && c.SetUp && (!k.Typed() || k.When != "") && (!k.Own || k.Reaches(c.Requirement))
 }
 
+// forSearch returns the pattern of a listed failure without what is an accident of its check.
+func (k *Known) forSearch() Pattern {
+	p := k.Pattern
+	p.When = p.When.triggeringSettings()
+	return p
+}
+
 // AppliesTo reports whether the deviation can accept a failure of the check with this name.
 func (k *Known) AppliesTo(check string) bool {
 	if k.Listed {
-		return k.Check == checkid.Of(check)
+		return k.Check == checkid.Of(check) || isSearch(check)
 	}
 	return k.Check == "" || spec.Glob(k.Check)(check) || slices.Contains(k.AlsoChecks, check)
 }

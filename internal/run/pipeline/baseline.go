@@ -24,17 +24,17 @@ func (p *Plan) readExpectations() (err error) {
 		return err
 	}
 	p.expectationsDigest = p.expectations.Digest()
-	if run := p.expectations.Run; run != nil && p.Seed == 0 {
+	if run := p.expectations.Run; run != nil && p.Seed == 0 && !p.Searches() { // a search with that seed would try the same histories every time
 		p.Seed = run.Seed
 	}
 	return nil
 }
 
 // baselineRun describes the earlier run that produced the expectations file, including which of the checks selected now it did not
-// run. It returns nil if the file records no such run.
+// run. It returns nil if the file records no such run, and for a search, which is comparable with none.
 func (p *Plan) baselineRun() *report.BaselineRun {
 	run := p.expectations.Run
-	if run == nil {
+	if run == nil || p.Searches() {
 		return nil
 	}
 	then := runner.Selection{Suites: run.Suites.List(), Focus: run.Focus.List(), Skip: run.Skip.List(), Slow: run.Slow}

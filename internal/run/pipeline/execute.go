@@ -74,9 +74,6 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	o.Beside, o.KnownBugs = t.Shared, run.KnownBugs()
 	o.ReportSteps = true
-	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // split the --explore time budget among the checks that each worker runs
-		o.Explore /= time.Duration(turns)
-	}
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
@@ -162,6 +159,12 @@ func Title(what *candidate.Description, submitter *report.Submitter) string {
 
 func (p *Plan) workerCount(tierDefault int) int {
 	wanted := cmp.Or(p.Parallel, tierDefault, 1)
+	if p.Explore > 0 && !p.InProcess { // a search that waited for another would get no time if the run is interrupted
+		if p.Parallel > 0 && p.Parallel < p.Checks && !p.Part {
+			fmt.Fprintf(p.Out, "using %d workers instead of %d (one for each search)\n", p.Checks, p.Parallel)
+		}
+		return p.Checks
+	}
 	if most := max(16, 8*runtime.NumCPU()); wanted > most {
 		fmt.Fprintf(p.Out, "using %d workers instead of %d (limited by CPU count)\n", most, wanted)
 		wanted = most
@@ -184,6 +187,9 @@ func (e *execution) recordEvent(event result.Event) {
 	var text strings.Builder
 	if event.Postponed != "" {
 		e.log.Postpone(&text, event.DisplayName(), event.Postponed)
+	}
+	if event.Interim != nil && e.reportDir != nil {
+		e.saveErr = errors.Join(e.saveErr, e.reportDir.Add(event.Interim))
 	}
 	if r := event.Result; r != nil {
 		e.results = append(e.results, *r)

@@ -44,6 +44,8 @@ type Config struct {
 	// Submitter comes from the implementation file. Declare applies that file's declared behaviors to the implementation under test. Both may be nil.
 	Submitter *report.Submitter
 	Declare   func(candidate.Candidate) candidate.Candidate
+	// ReplayPaths are the files and directories that Selection.Replay was read from.
+	ReplayPaths []string
 	// Earlier is the report of a run that this one continues, or nil.
 	Earlier *report.Report
 	// RerunOf is the report whose failed or inconclusive checks this run repeats, or nil. MergeRerun merges the new results into it.
@@ -74,8 +76,8 @@ type Output struct {
 	KeepsEarlier bool
 	// Part is true if the run is one part of a larger run: a child process whose parent merges this report with those of other clusters.
 	Part bool
-	// Rerun returns the command that retests the given requirements or, if none is given, all that failed or were inconclusive.
-	Rerun func(ids []string) string
+	// Rerun returns the command that retests what the given flags select or, without any, all that failed or was inconclusive.
+	Rerun func(selection []string) string
 	// OnStart is called with the number of checks before they start. OnVerdict is called with the verdict of each check.
 	OnStart   func(checks int)
 	OnVerdict func(*report.CheckVerdict)

@@ -50,7 +50,7 @@ func NewPlan(c Config) (*Plan, error) {
 	if p.Seed == 0 {
 		p.Seed = p.NewSeed()
 	}
-	if err := p.Validate(check.All()); err != nil {
+	if err := p.Validate(p.planOfAllShards()); err != nil {
 		return nil, err
 	}
 	p.Count()
@@ -107,6 +107,9 @@ func (p *Plan) newRun() report.Run {
 		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherCIDRRequirements, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
 	s.ExploreSeconds, s.WithoutPods, s.OfOneCluster = p.Explore.Seconds(), p.WithoutPods, p.Part
+	if p.Searches() {
+		s.Replay, s.ReportDir = p.ReplayPaths, p.ReportDir
+	}
 	s.ExpectationsDigest, s.Baseline = p.expectationsDigest, p.baselineRun()
 	if p.RerunOf != nil {
 		s.RerunOf = p.RerunOf.Started

@@ -28,6 +28,7 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
@@ -70,8 +71,9 @@ type Selection struct {
 	Essential bool `json:"essential,omitempty"`
 	// Smoke says that only the first pass runs; see check.Setup.
 	Smoke bool `json:"smoke,omitempty"`
-	// Explore selects the checks that search at random, and is how long the whole run takes; see check.Setup.
-	Explore time.Duration `json:"explore,omitempty"`
+	// Explore selects the checks that search at random, and is how long each searches. Replay is that of check.Setup.
+	Explore time.Duration    `json:"explore,omitempty"`
+	Replay  []search.Finding `json:"replay,omitempty"`
 	// Shard selects, of the checks that the rest selects, those of one shard; the zero value selects all.
 	Shard candidate.Shard `json:"shard,omitzero"`
 	// Beside says that the other shards may be at work on the same candidate.
@@ -122,6 +124,9 @@ type Options struct {
 	batch batch
 	round int
 }
+
+// Searches reports whether the checks that search at random run, in place of all others.
+func (s *Selection) Searches() bool { return s.Explore > 0 || len(s.Replay) > 0 }
 
 // Claims reports whether an optional feature is claimed.
 func (s *Selection) Claims(feature string) bool {
@@ -265,7 +270,7 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 		RunID: runID, Version: version, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
 	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
-	setup.Explore = s.Explore
+	setup.Explore, setup.Replay = s.Explore, s.Replay
 	if s.OnFailure != "" {
 		setup.OnFailure = s.runOnFailure
 	}
@@ -348,7 +353,11 @@ func Run(ctx context.Context, o Options) error {
 	}
 	ended := make(chan error, 1)
 	go func() {
+		began := time.Now()
 		err := runInOrder(ctx, o)
+		if o.Explore > 0 { // a second attempt of a search gets the time that is left
+			o.Explore = max(1, o.Explore-time.Since(began))
+		}
 		if err == nil {
 			err = repeatHeld(ctx, o, first)
 		}

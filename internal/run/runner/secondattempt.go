@@ -83,6 +83,9 @@ func keepEarlierFailures(r, earlier *result.Result) {
 	}
 	outcomes := verdict.AddFailures(r.Recorded(), earlier.Recorded())
 	r.Failure = cmp.Or(r.Failure, earlier.Failure)
+	if r.Search != nil && earlier.Search != nil {
+		r.Search.Findings = append(r.Search.Findings, earlier.Search.Findings...)
+	}
 	*r = r.WithOutcomes(outcomes)
 }
 

@@ -17,8 +17,11 @@ var _ = ginkgo.Describe("generated histories", func() {
 			st.RunHistories(ctx, st.World().Colliding(net.Rand()))
 		})
 
-	check.It(spec.ProxyServicesIndependent, "explored: serves every Service in random histories", engine.Diagnosing, engine.DiagnosingHistories, check.Long(), check.Exploring(),
-		func(ctx context.Context, net *check.Network) { engine.NewStage(net).Explore(ctx) })
+	check.It(spec.ProxyServicesIndependent, "explored: serves every Service in random histories", engine.Searching("traffic"),
+		func(ctx context.Context, net *check.Network) { engine.NewStage(net).Search(ctx) })
+
+	check.It(spec.ProxyAffinityTimeout, "explored: keeps session affinity for timeoutSeconds and no longer in random histories", engine.Searching("affinity timeouts"),
+		check.MayFail(spec.ProxyAffinityTimeoutDefault), func(ctx context.Context, net *check.Network) { engine.NewTimingStage(net).Search(ctx) })
 
 	check.It(spec.ProxyServiceRemoved, "generated: serves a cluster IP each time that it passes from a deleted Service to a new one", engine.Diagnosing, engine.DiagnosingHistories,
 		check.Disruptive("it keeps requesting cluster IPs that it has just released"),

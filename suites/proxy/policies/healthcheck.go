@@ -68,6 +68,12 @@ var _ = ginkgo.Describe("the health check node port", func() {
 				first.Of("one").Gets(Healthy), second.Of("one").Gets(Unhealthy), first.Of("two").Gets(Unhealthy), second.Of("two").Gets(Healthy)),
 		}})
 
+	engine.Declare(engine.Row{ID: "proxy-health-check-per-family-1", Requirement: spec.ProxyHealthCheckPerFamily, Options: engine.Options{check.DualStack()},
+		Title: "reports the local endpoints of each IP family on the healthCheckNodePort of that family", Steps: Steps{
+			When("each family has its endpoint on a different node", Service("app", DualStack, local, Endpoints(A0)), Slice("app", 1, Families(Secondary), Endpoints(A1))).Then(
+				first.In(Primary).And(second.In(Secondary)).Gets(Healthy), second.In(Primary).And(first.In(Secondary)).Gets(Unhealthy)),
+		}})
+
 	a, b := TCP("first", 80, 8080), TCP("second", 81, 8080)
 	engine.Declare(engine.Row{ID: "proxy-health-check-local-endpoints-4", Requirement: spec.ProxyHealthCheckLocalEndpoints,
 		Title: "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports", Steps: Steps{

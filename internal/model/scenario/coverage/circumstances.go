@@ -81,6 +81,10 @@ var ruleDimensions = [...]ruleDimension{
 		{name: "secondary", set: setFamilies("6"), neededRequirements: dualStackRequirements},
 		{name: "PreferDualStack", set: func(d *draft) { d.Families, d.PreferDualStack = "46", true }, neededRequirements: dualStackRequirements},
 	}},
+	{"endpoints of the second family", []ruleDimensionValue{
+		{name: "the-same"},
+		{name: "on-other-nodes", set: func(d *draft) { d.familiesDiffer = true }, prerequisites: nameList(bothFamilies, "endpoints.addresses=2+1+0", "spec.selector=none")},
+	}},
 	{"spec.ports", []ruleDimensionValue{
 		{name: "TCP", set: setPorts("T")},
 		{name: "UDP", set: setPorts("U"), neededRequirements: udpRequirements},

@@ -65,13 +65,13 @@ type probeOption struct {
 	goals []coverageGoal
 }
 
-// possibleProbes lists the probes to choose from for the state's first Service. If flows is true, they include UDP sockets kept open across states.
-func possibleProbes(state *scenario.State, flows bool) (all []scenario.Probe) {
-	v := &state.Services[0]
+// PossibleProbes lists the probes to choose from for Service id. If flows is true, they include UDP sockets kept open across states.
+func PossibleProbes(state *scenario.State, id int, flows bool) (all []scenario.Probe) {
+	v := state.Service(id)
 	for _, from := range clientKinds {
 		for _, to := range destinationKinds {
 			for n := range scenario.Nodes * 2 {
-				p := scenario.Probe{From: from, Node: n / 2, To: to, At: n / 2}
+				p := scenario.Probe{From: from, Node: n / 2, Service: id, To: to, At: n / 2}
 				switch to {
 				case scenario.ToClusterIP, scenario.ToExternal, scenario.ToIngress:
 					p.At = 1 - n%2 // try the second address first: proxies are more likely to miss it
@@ -137,7 +137,7 @@ func combinationProbeOptions(r *Row, strength int) (options []probeOption) {
 			effective, ignoring = append(effective, valueFeature(i, chosen)), append(ignoring, other.buildState(d.IPFamilies()))
 		}
 	}
-	for _, p := range possibleProbes(&state, false) {
+	for _, p := range PossibleProbes(&state, 0, false) {
 		out, ok := plannedCluster.Against(&state, &state, p)
 		if !ok {
 			continue
@@ -192,8 +192,8 @@ func sortedGoal(a, b, c uint8) coverageGoal {
 func updateProbeOptions(r *Row, dimension int) (options []probeOption) {
 	s := scenario.Scenario{States: r.buildStates(nil)}
 	old, next := &s.States[0], &s.States[1]
-	candidates := possibleProbes(next, true)
-	for _, p := range possibleProbes(old, false) {
+	candidates := PossibleProbes(next, 0, true)
+	for _, p := range PossibleProbes(old, 0, false) {
 		p.Former = true
 		candidates = append(candidates, p)
 	}

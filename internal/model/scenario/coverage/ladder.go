@@ -28,7 +28,7 @@ func (l *Lifecycle) Ladder(supported func(needs []spec.ID) bool) (all []scenario
 			return 0
 		}
 		state.Services[0].AffinityTimeout = timeout
-		state.Probes = l.sessionProbes(&state, external)
+		state.Probes = l.SessionProbes(&state, external)
 		all = append(all, scenario.Scenario{States: []scenario.State{state}})
 		return len(state.Probes)
 	}

@@ -344,7 +344,7 @@ func (l *Lifecycle) setUpExpiryProbes(state *scenario.State) bool {
 			}
 		}
 	}
-	planned, candidates, seen := len(state.Probes), slices.Concat(state.Probes, possibleProbes(state, false)), map[scenario.Probe]bool{}
+	planned, candidates, seen := len(state.Probes), slices.Concat(state.Probes, PossibleProbes(state, 0, false)), map[scenario.Probe]bool{}
 	state.Probes = nil
 	for i, p := range candidates {
 		kind := scenario.Probe{To: p.To, Port: p.Port}

@@ -100,7 +100,7 @@ func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
 		if count == 2 && p.Supported(requirements(spec.ProxyAffinityTimeout)) {
 			state.Service(0).AffinityTimeout = overflowingTimeout
 		}
-		state.Probes = p.sessionProbes(&state, sessionsPerTimeout)
+		state.Probes = p.SessionProbes(&state, sessionsPerTimeout)
 		editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint { return all[:count] })(&state)
 		all = append(all, scenario.Scenario{States: append([]scenario.State{state}, p.rolloutStates(s, state, state.Probes)...)})
 	}
@@ -119,7 +119,7 @@ func (p *Planner) singleUpdateScenarios() (all []scenario.Scenario) {
 		if !ok {
 			continue
 		}
-		before.Probes = p.sessionProbes(&before, sessionsPerTimeout/4)
+		before.Probes = p.SessionProbes(&before, sessionsPerTimeout/4)
 		on.Probes = p.answeredProbes(&on, before.Probes)
 		update := scenario.Scenario{States: []scenario.State{before, on}}
 		if slices.ContainsFunc(on.Probes, func(probe scenario.Probe) bool {

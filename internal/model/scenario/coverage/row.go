@@ -41,8 +41,10 @@ type draft struct {
 	slicePerEndpoint bool
 	// mimicsController adds targetRefs, and the EndpointSlice without ports that the controller writes for a Service without Pods.
 	mimicsController bool
-	hasNeighbor      bool
-	order            creationOrder
+	// familiesDiffer gives the second IP family the next pod in place of each, which is on the next node.
+	familiesDiffer bool
+	hasNeighbor    bool
+	order          creationOrder
 }
 
 type creationOrder int
@@ -117,6 +119,9 @@ func (d *draft) buildState(families []int) scenario.State {
 func (d *draft) buildSlices(family int) (all []scenario.Slice) {
 	whole := scenario.Slice{ID: 10 * family, Service: d.sliceServiceID, Family: family, Ports: d.slicePorts}
 	for _, pod := range d.pods {
+		if d.familiesDiffer && family != d.IPFamilies()[0] {
+			pod = (pod + 1) % scenario.Backends
+		}
 		e := d.node0Endpoint
 		if pod%scenario.Nodes != 0 {
 			e = readyEndpoint()

@@ -94,9 +94,9 @@ func (p *Planner) chooseRuleProbes(on, off *scenario.State, random *rand.Rand) (
 	return chosen
 }
 
-// sessionProbes returns one probe per affinity session: one for each in-cluster client, and about externalCount for each kind of external address. Each
+// SessionProbes returns one probe per affinity session: one for each in-cluster client, and about externalCount for each kind of external address. Each
 // probe has its own source IP, because a proxy may share one session among a Service's ports and addresses.
-func (l *Lifecycle) sessionProbes(state *scenario.State, externalCount int) (all []scenario.Probe) {
+func (l *Lifecycle) SessionProbes(state *scenario.State, externalCount int) (all []scenario.Probe) {
 	v, nodes := state.Service(0), scenario.Nodes
 	if l.Cluster.TwoNodes {
 		nodes--

@@ -235,7 +235,7 @@ func (p *Planner) observableEffects(s serviceConfig) (set effectSet) {
 	v := on.Service(0)
 	if p.Rule.needsIdleSessions { // an effect counts only if there are enough clients to give each port a separate session
 		probed := map[scenario.To]uint{}
-		for _, probe := range p.sessionProbes(&on, len(v.Ports)) {
+		for _, probe := range p.SessionProbes(&on, len(v.Ports)) {
 			probed[probe.To] |= 1 << probe.Port
 		}
 		for i, e := range p.Rule.effects {
@@ -285,7 +285,7 @@ func (p *Planner) buildScenario(s serviceConfig, serial int) scenario.Scenario {
 	before, on, off, _ := p.buildRuleStates(s)
 	v := on.Service(0)
 	if p.Rule.needsIdleSessions {
-		on.Probes = p.sessionProbes(&on, len(v.Ports))
+		on.Probes = p.SessionProbes(&on, len(v.Ports))
 		return scenario.Scenario{States: []scenario.State{before, on}}
 	}
 	on.Probes = p.chooseRuleProbes(&on, &off, rand.New(rand.NewPCG(uint64(serial), 0)))
@@ -303,7 +303,7 @@ func (p *Planner) buildScenario(s serviceConfig, serial int) scenario.Scenario {
 	if p.Rule == AffinityRule {
 		kept := few
 		if plain, _ := (serviceConfig{}).add(clientIPAffinity, nodePortType, bothFamilies); s == plain { // use many clients here, because a few could all keep their pods by chance
-			kept = p.sessionProbes(&on, sessionsPerTimeout)
+			kept = p.SessionProbes(&on, sessionsPerTimeout)
 			states[1].Probes = slices.Concat(on.Probes, kept)
 		}
 		other := PlainIn(v.Families, false).States[0]

@@ -83,11 +83,19 @@ func (s serviceConfig) beforeUpdate() serviceConfig {
 
 // buildState returns the Service and EndpointSlices that s describes. It returns false if they are invalid or not supported.
 func (s serviceConfig) buildState(supported func([]spec.ID) bool) (scenario.State, bool) {
+	d, ok := s.draft(supported)
+	if d == nil {
+		return scenario.State{}, false
+	}
+	return d.buildState(d.IPFamilies()), ok
+}
+
+func (s serviceConfig) draft(supported func([]spec.ID) bool) (*draft, bool) {
 	d := &draft{Service: scenario.Service{Families: "4"}, node0Endpoint: readyEndpoint()}
 	for i := range s {
 		c := s.valueIndexFor(i).definition()
 		if c.validIf != nil && !c.validIf(d) || len(c.neededRequirements) > 0 && !supported(c.neededRequirements) {
-			return scenario.State{}, false
+			return nil, false
 		}
 		if c.set != nil {
 			c.set(d)
@@ -96,7 +104,7 @@ func (s serviceConfig) buildState(supported func([]spec.ID) bool) (scenario.Stat
 	for _, p := range d.Ports {
 		d.slicePorts = append(d.slicePorts, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: scenario.BackendPort})
 	}
-	return d.buildState(d.IPFamilies()), !d.ExternalLocal || d.Type != "" || supported(requirements(spec.ProxyExternalLocalClusterIPType))
+	return d, !d.ExternalLocal || d.Type != "" || supported(requirements(spec.ProxyExternalLocalClusterIPType))
 }
 
 // addSupported returns s with each named "dimension=value" that is supported and does not conflict with the earlier ones.

@@ -2,168 +2,149 @@ package histories
 
 import (
 	"math/rand/v2"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/novelty"
 	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// exposure is how the Services of a random multi-step scenario are exposed.
-type exposure int
+// member is one Service of a random history.
+type member struct {
+	coverage.Choice
+	addresses
+	incarnation int
+	// deleted leaves only the EndpointSlices, so that a proxy which misses the deletion still forwards. The next step creates the Service again.
+	deleted bool
+}
 
-const (
-	externalIPExposure exposure = iota // the Services have external IPs and node ports
-	ingressExposure                    // the Services have load balancer IPs and node ports
-	selectorExposure                   // the Services have selectors, and only cluster IPs
-)
+// addresses selects a Service's addresses by number. Equal numbers select the same ones.
+type addresses struct {
+	// clusterIP and nodePorts are requested from the API server, unless they are 0. external and port are added to the numbers in the Choice.
+	clusterIP, nodePorts, external int
+	port                           int32
+}
 
-// generator picks the steps of random multi-step scenarios.
+// generator draws random histories, for the fixed checks and for searches.
 type generator struct {
 	*World
 	*rand.Rand
-	exposure    exposure
+	seen        *novelty.Seen
 	backendSets [][]int
-	// remainingMutations holds the Service changes not yet used, shuffled. It is refilled only when empty, so every change occurs within a few scenarios.
-	remainingMutations []serviceMutation
+	// changeShare is the share of steps that change a field. The others are collisions.
+	changeShare float64
+	// remaining holds the collisions not yet used, shuffled. It is refilled only when empty, so each occurs within a few histories.
+	remaining []collision
 }
 
-// A serviceMutation returns one step of a random scenario: a change to Service a, to Service b, or to both. a and b are different Services of state s.
-type serviceMutation func(g *generator, s *scenario.State, a, b *scenario.Service) Change
+// A collision changes Service a, Service b or both, in a way that a proxy may confuse them by.
+type collision func(g *generator, a, b *member)
 
-var serviceMutations = []serviceMutation{
-	func(g *generator, _ *scenario.State, a, _ *scenario.Service) Change {
-		return putService(a.ID, g.changeBackends)
+var collisions = []collision{
+	func(g *generator, a, _ *member) { g.changeBackends(a) },
+	func(_ *generator, a, _ *member) { a.port ^= 1 },
+	func(_ *generator, a, _ *member) { a.deleted = true },
+	func(g *generator, a, _ *member) { a.incarnation++; g.changeBackends(a) },
+	func(_ *generator, a, b *member) {
+		a.deleted, b.addresses, b.incarnation = true, a.addresses, b.incarnation+1
 	},
-	func(_ *generator, _ *scenario.State, a, _ *scenario.Service) Change {
-		return putService(a.ID, otherPortNumber(a))
+	func(_ *generator, a, b *member) {
+		a.addresses, b.addresses, a.incarnation, b.incarnation = b.addresses, a.addresses, a.incarnation+1, b.incarnation+1
 	},
-	func(_ *generator, _ *scenario.State, a, _ *scenario.Service) Change { return deleteService(a.ID) },
-	// Recreate Service a under the same name, with other backends.
-	func(g *generator, _ *scenario.State, a, _ *scenario.Service) Change {
-		return recreateService(a.ID, g.changeBackends)
+	// The next two pass an address on by updating both Services. The last makes them share one.
+	func(g *generator, a, b *member) { a.nodePorts, b.nodePorts = 1+g.IntN(NodePortSets), a.nodePorts },
+	func(g *generator, a, b *member) {
+		a.external, b.external, b.port = g.IntN(scenario.Externals), a.external, a.port
 	},
-	// Delete Service a, and recreate Service b with all the addresses of Service a.
-	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
-		return AtOnce(deleteService(a.ID), recreateService(b.ID, g.takeAddressesOf(a)))
-	},
-	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
-		return AtOnce(recreateService(a.ID, g.takeAddressesOf(b)), recreateService(b.ID, g.takeAddressesOf(a)))
-	},
-	// Move the node ports of Service a to Service b by updating both. The next function does the same with the external address.
-	func(g *generator, s *scenario.State, a, b *scenario.Service) Change {
-		return AtOnce(putService(a.ID, g.requestNodePorts(g.unusedNumber(s, 1, NodePortSets, nodePortOf))), putService(b.ID, g.requestNodePorts(nodePortOf(a))))
-	},
-	func(g *generator, s *scenario.State, a, b *scenario.Service) Change {
-		return AtOnce(putService(a.ID, g.useExternalAddress(g.unusedNumber(s, 0, scenario.Externals-1, externalAddressOf))), putService(b.ID, g.useExternalAddress(externalAddressOf(a)), PortNumber(a.Ports[0].Number)))
-	},
-	// Two Services share an external address.
-	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
-		return putService(b.ID, g.useExternalAddress(externalAddressOf(a)), otherPortNumber(a))
-	},
+	func(_ *generator, a, b *member) { b.external, b.port = a.external, a.port^1 },
 }
 
-func otherPortNumber(v *scenario.Service) Setting {
-	return PortNumber(DefaultPort + secondPort - v.Ports[0].Number)
+func (g *generator) changeBackends(m *member) {
+	m.Choice = m.WithBackends(g.backendSets[g.IntN(len(g.backendSets))]...)
 }
 
-func clusterIPOf(v *scenario.Service) int { return v.Address }
-func nodePortOf(v *scenario.Service) int  { return v.Ports[0].NodePort }
+func (w *World) supportsAll(ids []spec.ID) bool { return w.Supports(ids...) }
 
-func externalAddressOf(v *scenario.Service) int {
-	switch {
-	case len(v.External) > 0:
-		return v.External[0]
-	case len(v.Ingress) > 0:
-		return v.Ingress[0].Address
-	}
-	return 0
-}
-
-// unusedNumber returns a random number in [first, last] that differs from of(v) for every Service v in s. It loops forever if there is none.
-func (g *generator) unusedNumber(s *scenario.State, first, last int, of func(*scenario.Service) int) int {
-	for {
-		if n := first + g.IntN(last-first+1); !slices.ContainsFunc(s.Services, func(v scenario.Service) bool { return of(&v) == n }) {
-			return n
+// stateOf returns the objects of the members, or false if one of them is invalid.
+func (g *generator) stateOf(members []member) (state scenario.State, ok bool) {
+	for id, m := range members {
+		own, ok := m.State(g.supportsAll)
+		if !ok {
+			return state, false
 		}
-	}
-}
-
-func (g *generator) requestNodePorts(number int) Setting {
-	return func(d *Draft) {
-		if g.exposure != selectorExposure {
-			RequestsNodePorts(number)(d)
-		}
-	}
-}
-
-func (g *generator) useExternalAddress(number int) Setting {
-	return map[exposure]Setting{externalIPExposure: ExternalIPs(number), ingressExposure: Ingress(number), selectorExposure: func(*Draft) {}}[g.exposure]
-}
-
-func (g *generator) takeAddressesOf(v *scenario.Service) Setting {
-	return All(RequestsClusterIP(v.Address), g.requestNodePorts(nodePortOf(v)), g.useExternalAddress(externalAddressOf(v)), PortNumber(v.Ports[0].Number))
-}
-
-// changeBackends gives a Service a different set of backends. There are so few sets that Services often share backends.
-func (g *generator) changeBackends(d *Draft) {
-	if g.exposure == selectorExposure && g.Supports(spec.ProxySelectorAllLabels) {
-		others := slices.DeleteFunc([]scenario.Selector{scenario.OnePod, scenario.FrontHalf, scenario.BackHalf}, func(s scenario.Selector) bool { return s == d.Selector })
-		d.Selector = others[g.IntN(len(others))]
-		return
-	}
-	others := slices.DeleteFunc(slices.Clone(g.backendSets), func(pods []int) bool {
-		return slices.EqualFunc(pods, d.Endpoints, func(pod int, e scenario.Endpoint) bool { return pod == e.Pod })
-	})
-	withEndpoints(others[g.IntN(len(others))]...)(d)
-}
-
-// createMissingServices creates a Service for each unused ID, with addresses that no other Service has.
-func (g *generator) createMissingServices(b *Builder) {
-	for id := range scenario.MaxServices {
-		if s := b.State(); s.Service(id) == nil {
-			putService(id, g.changeBackends, RequestsClusterIP(g.unusedNumber(s, 1, scenario.MaxServices, clusterIPOf)), g.requestNodePorts(g.unusedNumber(s, 1, NodePortSets, nodePortOf)),
-				g.useExternalAddress(g.unusedNumber(s, 0, scenario.Externals-1, externalAddressOf)))(b)
-		}
-	}
-}
-
-// addStep adds a state with the given node event and the next random Service change that is possible. It also recreates any deleted Service.
-func (g *generator) addStep(b *builder, event Change) {
-	before := b.States
-	for {
-		if len(g.remainingMutations) == 0 {
-			g.remainingMutations = slices.Clone(serviceMutations)
-			g.Shuffle(len(g.remainingMutations), func(i, k int) {
-				g.remainingMutations[i], g.remainingMutations[k] = g.remainingMutations[k], g.remainingMutations[i]
-			})
-		}
-		next := g.remainingMutations[0]
-		g.remainingMutations = g.remainingMutations[1:]
-		for _, pair := range g.Perm(scenario.MaxServices * scenario.MaxServices) {
-			b.States = slices.Clip(before)
-			was := b.State()
-			first, second := was.Service(pair/scenario.MaxServices), was.Service(pair%scenario.MaxServices)
-			if first == nil || second == nil || first == second {
-				continue
+		for _, l := range own.Slices {
+			if l.Service != 0 && len(members) > 1 { // a relabeled EndpointSlice would join another member
+				return state, false
 			}
-			b.appendSteps(AtOnce(event, g.createMissingServices))
-			unmoved := scenario.Clone(*b.State())
-			next(g, &unmoved, first, second)(&b.Builder)
-			if !unmoved.SameObjects(b.State()) && canWriteWithoutConflict(was, b.State()) {
-				return
+			l.ID, l.Service = l.ID+100*id, l.Service+id
+			state.Slices = append(state.Slices, l)
+		}
+		if !m.deleted {
+			state.Services = append(state.Services, g.serviceOf(id, m, own.Services[0]))
+		}
+	}
+	return state, true
+}
+
+// serviceOf gives v the name and addresses of a member. The name and cluster IP of the first member are prefixes of those of the others.
+func (g *generator) serviceOf(id int, m member, v scenario.Service) scenario.Service {
+	v.ID, v.Incarnation, v.PrefixName, v.External = id, m.incarnation, true, slices.Clone(v.External)
+	if v.IPFamilies()[0] == 4 && (g.Inherit || m.incarnation == 0) {
+		v.Address = m.clusterIP
+	}
+	for i := range v.External {
+		v.External[i] = (v.External[i] + m.external) % scenario.Externals
+	}
+	for i := range v.Ingress {
+		v.Ingress[i].Address = (v.Ingress[i].Address + m.external) % scenario.Externals
+	}
+	for i := range v.Ports {
+		p := &v.Ports[i]
+		if p.Number > DefaultPort {
+			p.Number -= m.port
+		} else {
+			p.Number += m.port
+		}
+		switch {
+		case !g.Inherit: // a later step could request the port just after its release
+			p.NodePort = 0
+		case p.NodePort != 0:
+			p.NodePort += 100 * (id + 1)
+		case m.nodePorts != 0 && v.Type != "" && !v.NoBalancerPorts:
+			p.NodePort = m.nodePorts + i*NodePortSets
+		}
+	}
+	return v
+}
+
+// canFollow reports whether a cluster can go from one state to the next, with a result that the documentation specifies.
+func canFollow(history []scenario.State, next *scenario.State) bool {
+	for i := range history {
+		for _, was := range history[i].Services {
+			// A controller may leave its EndpointSlices behind when a selector goes, and may delete the Endpoints of a deleted Service late.
+			switch is := next.Service(was.ID); {
+			case is == nil && was.Mirrored:
+				return false
+			case is == nil:
+			case was.LongName != is.LongName, was.Selector != "" && is.Selector == "", was.Mirrored != is.Mirrored,
+				was.Incarnation != is.Incarnation && was.Mirrored, was.Incarnation == is.Incarnation && was.Families[0] != is.Families[0]:
+				return false
 			}
 		}
 	}
-}
-
-// canWriteWithoutConflict reports whether the cluster can go from the first state to the second without two Services sharing an address. Deletions
-// happen first, and then the other writes in the order of the Services.
-func canWriteWithoutConflict(was, is *scenario.State) bool {
-	for written := range len(is.Services) + 1 {
-		now := scenario.State{Services: slices.Clone(is.Services[:written])}
-		for _, v := range is.Services[written:] {
+	was := &scenario.State{}
+	if len(history) > 0 {
+		was = &history[len(history)-1]
+	}
+	// No two Services may have one address at any time. Deletions happen first, and then the other writes in the order of the Services.
+	for written := range len(next.Services) + 1 {
+		now := scenario.State{Services: slices.Clone(next.Services[:written])}
+		for _, v := range next.Services[written:] {
 			if old := was.Service(v.ID); old != nil && old.Incarnation == v.Incarnation {
 				now.Services = append(now.Services, *old)
 			}
@@ -172,38 +153,142 @@ func canWriteWithoutConflict(was, is *scenario.State) bool {
 			return false
 		}
 	}
-	return true
+	return !next.SameObjects(was)
 }
 
-// randomHistory builds a scenario with one step for each given node event. Each step combines that node event with a random change to the Services.
-func (g *generator) randomHistory(f exposure, events []Change) *builder {
-	g.exposure = f
-	b := g.newHistory(g.createMissingServices)
-	for _, event := range events {
-		g.addStep(b, event)
-	}
-	if !g.Inherit {
-		b.dropRequestsForReleasedValues()
-	}
-	return b
+// step is a state of a history, and the members that it was built from.
+type step struct {
+	members []member
+	state   scenario.State
 }
 
-// dropRequestsForReleasedValues lets the API server pick the values that may just have been released: all node ports, and recreated Services' cluster IPs.
-func (b *builder) dropRequestsForReleasedValues() {
-	for index, state := range b.States {
-		for i := range state.Services {
-			v := &state.Services[i]
-			for k := range v.Ports {
-				v.Ports[k].NodePort = 0
+// drawStep returns a valid step after the given states. Its change applies after any deleted Service has returned, with random addresses.
+func (g *generator) drawStep(states []scenario.State, before []member, change func(members []member)) (step, novelty.Case) {
+	for {
+		members := slices.Clone(before)
+		for i := range members {
+			if m := &members[i]; m.deleted {
+				m.deleted, m.incarnation = false, m.incarnation+min(len(states), 1)
+				m.external, m.port = g.IntN(scenario.Externals), g.Int32N(int32(len(members)))
+				if len(members) > 1 {
+					m.clusterIP, m.nodePorts = 1+g.IntN(scenario.MaxServices), 1+g.IntN(NodePortSets)
+					g.changeBackends(m)
+				}
 			}
-			if was := b.States[max(0, index-1)].Service(v.ID); was == nil || was.Incarnation != v.Incarnation || was.Address == 0 {
-				v.Address = 0
+		}
+		change(members)
+		if state, ok := g.stateOf(members); ok && canFollow(states, &state) {
+			return step{members, state}, describeStep(before, members)
+		}
+	}
+}
+
+// describeStep lists the transitions of the Service that changed most, such as "spec.type=NodePort to LoadBalancer", and the values that it then has.
+func describeStep(before, after []member) (most novelty.Case) {
+	for i, m := range after {
+		was, c := before[i].Values(), novelty.Case{Values: m.Values()}
+		if before[i].deleted {
+			was = nil
+		}
+		for _, value := range c.Values {
+			dimension, name, _ := strings.Cut(value, "=")
+			if k := slices.IndexFunc(was, func(old string) bool { return strings.HasPrefix(old, dimension+"=") }); k < 0 {
+				c.Actions = append(c.Actions, "set "+value)
+			} else if was = slices.Clone(was); was[k] != value {
+				c.Actions, was[k] = append(c.Actions, was[k]+" to "+name), value
 			}
+		}
+		for _, value := range was {
+			if !slices.Contains(c.Values, value) {
+				c.Actions = append(c.Actions, "clear "+value)
+			}
+		}
+		if m.incarnation != before[i].incarnation {
+			c.Actions = append(c.Actions, "recreate")
+		} else if m.deleted {
+			c.Actions = append(c.Actions, "delete")
+		}
+		if len(c.Actions) >= len(most.Actions) {
+			most = c
+		}
+	}
+	return most
+}
+
+// nextChange returns a function that makes one kind of change to random members. If it keeps giving invalid steps, it moves on to another kind.
+func (g *generator) nextChange() func([]member) {
+	const triesPerCollision = 12
+	var collide collision
+	tries := 0
+	return func(members []member) {
+		order := g.Perm(len(members))
+		a, b := &members[order[0]], &members[order[len(order)-1]]
+		if g.Float64() < g.changeShare {
+			a.Choice = a.Changed(g.Rand, g.supportsAll)
+			if g.IntN(8) == 0 {
+				a.incarnation++
+			}
+			return
+		}
+		if tries%triesPerCollision == 0 {
+			if len(g.remaining) == 0 {
+				g.remaining = slices.Clone(collisions)
+				g.Shuffle(len(g.remaining), reflect.Swapper(g.remaining))
+			}
+			collide, g.remaining = g.remaining[0], g.remaining[1:]
+		}
+		tries++
+		if a == b {
+			b = &member{}
+		}
+		collide(g, a, b)
+	}
+}
+
+// history draws the states of count Services that begin alike. It has one step for each node event, which also changes the Services.
+func (g *generator) history(first func() coverage.Choice, count int, events []Change) (b *builder, members [][]member) {
+	b = g.newHistory()
+	now := slices.Repeat([]member{{deleted: true}}, count)
+	for i, event := range append([]Change{noChange}, events...) {
+		change := g.nextChange()
+		if i == 0 {
+			change = func(members []member) { g.begin(members, first()) }
+		}
+		next, c := novelty.Prefer(g.seen, func() (step, novelty.Case) { return g.drawStep(b.States, now, change) })
+		g.seen.Add(c)
+		b.Add(AtOnce(event, func(b *Builder) { b.State().Services, b.State().Slices = next.state.Services, next.state.Slices }))
+		now, members = next.members, append(members, next.members)
+		if slices.ContainsFunc(next.state.Slices, func(l scenario.Slice) bool { return l.Service >= count }) {
+			break // kube-proxy keeps the endpoints of a relabeled EndpointSlice, and later steps would take the blame for that
+		}
+	}
+	return b, members
+}
+
+// begin gives all members the same Choice, and other backends.
+func (g *generator) begin(members []member, choice coverage.Choice) {
+	for i := range members {
+		members[i].Choice = choice
+		if i > 0 || g.changeShare == 0 {
+			g.changeBackends(&members[i])
 		}
 	}
 }
 
 func noChange(*Builder) {}
+
+// stepCount is the number of steps of a history after its first state, unless node events determine it.
+const stepCount = 5
+
+// allBackendSets are so few that Services often share backends.
+var allBackendSets = [][]int{{0}, {1}, {2}, {0, 1}, {1, 2}}
+
+// plainHistory draws a history of three Services that have only collisions. kind is an index into coverage.PlainChoices.
+func (g *generator) plainHistory(kind int, events []Change) *builder {
+	choice := coverage.PlainChoices(g.supportsAll)[kind]
+	b, _ := g.history(func() coverage.Choice { return choice }, scenario.MaxServices, events)
+	return b
+}
 
 // Colliding returns histories (multi-step scenarios) of Services with similar names and addresses. The first history is fixed, and the rest are random.
 func (w *World) Colliding(random *rand.Rand) []scenario.Scenario {
@@ -212,9 +297,9 @@ func (w *World) Colliding(random *rand.Rand) []scenario.Scenario {
 		AtOnce(putService(0, RequestsClusterIP(1), withEndpoints(0, 1)), putService(1, RequestsClusterIP(2), withEndpoints(1)), putService(2, RequestsClusterIP(3), withEndpoints(2))),
 		putService(0, withEndpoints(2)), putService(1, withEndpoints(0, 2)), putService(0, PortNumber(secondPort)), deleteService(2), deleteService(0))
 	all := []scenario.Scenario{prefixes.withProbes(0, 0)}
-	g := generator{World: w, Rand: random, backendSets: [][]int{{0}, {1}, {2}, {0, 1}, {1, 2}}}
-	for i, f := range []exposure{externalIPExposure, ingressExposure, selectorExposure, exposure(random.IntN(2))} {
-		all = append(all, g.randomHistory(f, slices.Repeat([]Change{noChange}, len(prefixes.States)-1)).withProbes(i, (i+1)%scenario.Nodes))
+	g := generator{World: w, Rand: random, seen: &novelty.Seen{}, backendSets: allBackendSets}
+	for i, kind := range []int{0, 1, 2, random.IntN(2)} {
+		all = append(all, g.plainHistory(kind, slices.Repeat([]Change{noChange}, stepCount)).withProbes(i, (i+1)%scenario.Nodes))
 	}
 	return all
 }
@@ -232,10 +317,8 @@ func (w *World) NodeEvents(random *rand.Rand) []scenario.Scenario {
 	random.Shuffle(len(episodes), func(i, k int) { episodes[i], episodes[k] = episodes[k], episodes[i] })
 	events := append(slices.Concat(episodes...), noChange)
 	// Each step also changes a Service, so the step's probes pass only once the proxy on the changing node has synced. No endpoint is on that node.
-	g := generator{World: w, Rand: random, backendSets: [][]int{{0}, {1}, {0, 1}}}
-	all := []scenario.Scenario{
-		g.randomHistory(externalIPExposure, events).withProbes(0, scenario.ChangingNode), g.randomHistory(ingressExposure, events).withProbes(1, scenario.ChangingNode, 0),
-	}
+	g := generator{World: w, Rand: random, seen: &novelty.Seen{}, backendSets: [][]int{{0}, {1}, {0, 1}}}
+	all := []scenario.Scenario{g.plainHistory(0, events).withProbes(0, scenario.ChangingNode), g.plainHistory(1, events).withProbes(1, scenario.ChangingNode, 0)}
 	if zones {
 		all = append(all, w.newHistory(putService(0, withZoneHints)).appendSteps(events...).withProbes(0, scenario.ChangingNode))
 	}

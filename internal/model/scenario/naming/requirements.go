@@ -10,7 +10,7 @@ var Diagnosable = []spec.ID{
 	spec.ProxyEqualPortsSeparate, spec.ProxyEveryEndpointSelected, spec.ProxyEveryWay, spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod, spec.ProxyExternalIPReachable,
 	spec.ProxyExternalIPShared, spec.ProxyExternalLocalClientAddress, spec.ProxyExternalLocalClusterIPType, spec.ProxyExternalLocalDrops,
 	spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalNameStopsProxying, spec.ProxyExternalPolicyScope, spec.ProxyHairpin,
-	spec.ProxyHairpinDeclared, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyHostAccessDeclared, spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalFromCluster,
+	spec.ProxyHairpinDeclared, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyHealthCheckPerFamily, spec.ProxyHostAccessDeclared, spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalFromCluster,
 	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalPolicyScope, spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerClassIgnored,
 	spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerIPModeProxy,
 	spec.ProxyLoadBalancerLocal, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesExternalIPs,

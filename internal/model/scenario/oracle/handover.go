@@ -30,13 +30,13 @@ func otherServiceWithAddress(state *scenario.State, v *scenario.Service, p scena
 	return nil
 }
 
-// Contested reports whether another Service requests a Service's cluster IP, node port, or port of its first external or load balancer IP. It checks only family 4.
+// Contested reports whether another Service requests a Service's cluster IP, node port, or port of an external or load balancer IP. It checks only its first IP family.
 func Contested(state *scenario.State) bool {
 	for i := range state.Services {
 		v := &state.Services[i]
 		for _, to := range []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress} {
-			for port := range v.Ports {
-				if otherServiceWithAddress(state, v, scenario.Probe{To: to, Port: port, Family: 4}) != nil {
+			for n := range len(v.Ports) * scenario.Externals {
+				if otherServiceWithAddress(state, v, scenario.Probe{To: to, Port: n / scenario.Externals, At: n % scenario.Externals, Family: v.IPFamilies()[0]}) != nil {
 					return true
 				}
 			}

@@ -86,7 +86,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	if p.Former {
 		// Probing a former address makes sense only if the Service no longer has it.
 		former, ok := probedAddress(previous.Service(p.Service), p)
-		if _, still := former.servingPort(state.Service(p.Service)); !ok || still || p.Flow {
+		if !ok || former.isServedBy(state.Service(p.Service)) || p.Flow {
 			return Outcome{}, false
 		}
 		return c.Against(previous, state, p)
@@ -185,6 +185,9 @@ func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe)
 	if !r.fillOutcome(state, port) {
 		return out, false
 	}
+	if p.To == scenario.ToHealth && len(v.Families) > 1 && !c.hasSameHealthInOtherFamily(state, v, port, p, out.Health) {
+		out.Premise = spec.ProxyHealthCheckPerFamily
+	}
 	if len(state.Services) > 1 && a.isSharedIn(state, v) {
 		out.Premise = cmp.Or(out.Premise, sharedAddressRequirements[p.To])
 	}
@@ -193,6 +196,13 @@ func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe)
 		return out, out.Backends != 0 && CoversWire(p, port.Protocol)
 	}
 	return out, !p.Flow || out.Backends != 0
+}
+
+// hasSameHealthInOtherFamily reports whether the health check that p probes has the given status in the Service's other IP family too.
+func (c *Cluster) hasSameHealthInOtherFamily(state *scenario.State, v *scenario.Service, port scenario.Port, p scenario.Probe, status int) bool {
+	p.Family = 4 + 6 - p.Family
+	other := endpointChooser{Cluster: c, Outcome: &Outcome{}, service: v, probe: p}
+	return other.fillOutcome(state, port) && other.Health == status
 }
 
 // unspecifiedRequirement is used in place of a requirement where the documentation has none.
@@ -264,6 +274,19 @@ func (a *address) servingPort(v *scenario.Service) (scenario.Port, bool) {
 		}
 	}
 	return scenario.Port{}, false
+}
+
+// isServedBy reports whether v has the address. An external IP may have become a load balancer IP, or the reverse.
+func (a address) isServedBy(v *scenario.Service) bool {
+	kinds := []scenario.To{a.to}
+	if a.external >= 0 {
+		kinds = []scenario.To{scenario.ToExternal, scenario.ToIngress}
+	}
+	return slices.ContainsFunc(kinds, func(to scenario.To) bool {
+		a.to = to
+		_, served := a.servingPort(v)
+		return served
+	})
 }
 
 func (a *address) isInFamilyOf(v *scenario.Service) bool {

@@ -285,6 +285,9 @@ func (c *endpointChooser) finishOutcome(local bool) {
 		c.Behavior = Behavior{}
 		return
 	}
+	if c.Backends>>scenario.Backends != 0 { // these backends have only one port, whichever the scenario names
+		c.Port = scenario.BackendPort
+	}
 	if p.From == scenario.FromBackend && c.Backends.Has(p.Node) {
 		c.Premise = cmp.Or(c.Premise, c.hairpinRequirement())
 	}

@@ -1,12 +1,14 @@
 package plan
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/novelty"
 )
 
 // HistoryServices is how many Services exist at a time in a history, which is a random sequence of writes.
@@ -64,15 +66,52 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	case roll == 0:
 		step.Case = pickRandom(r, Case{Verb: Delete}, Case{Verb: DeleteCollection}, Case{Verb: Delete, Obstacle: pickRandom(r, DryRun, StaleVersion)})
 		step.Change = Deletion
-	case roll == 1:
-		step.Change = pickRandom(r, slices.Concat(invalidValueChanges, invalidAllocationChanges)...)
-		step.Verb = pickRandom(r, nonMergingVerbs...)
+	case roll <= 4:
+		step.Case = randomInvalidCase(r, KindOf(stored))
 	default:
 		step.Change = randomChange(r, KindOf(stored))
 		step.Verb, step.Obstacle = randomVerb(r, step.Change)
 	}
-	step.Turn = r.IntN(1 << 16)
+	step.Turn, step.AnyRival = r.IntN(1<<16), true
 	return step
+}
+
+// randomInvalidCase returns a request that must be rejected: an update of a Service of kind k, or the creation of another like it.
+func randomInvalidCase(r *rand.Rand, k *Kind) (c Case) {
+	for manifest := k.Manifest(Placeholders()); c.Change == nil || !c.Change.AppliesTo(manifest); {
+		c.Change = pickRandom(r, pickRandom(r, invalidValueChanges, invalidValueChanges, invalidAllocationChanges)...)
+	}
+	if c.Verb = pickRandom(r, c.Change.Verbs()...); slices.Contains(invalidValueChanges, c.Change) {
+		c.Obstacle = pickRandom(r, None, None, None, DryRun)
+	}
+	return c
+}
+
+// Describe returns what the step does, and what matters about the Service that it is sent to, which is nil for a create.
+func (s Step) Describe(stored *corev1.Service) novelty.Case {
+	saved := s.saved()
+	c := novelty.Case{Actions: saved.Changes, Values: []string{string(s.Verb), "obstacle " + saved.Obstacle, "values " + saved.Values}}
+	if stored == nil {
+		c.Actions = []string{fmt.Sprint(saved.Create, saved.Terminating, saved.Options)}
+		return c
+	}
+	spec := &stored.Spec
+	c.Values = append(c.Values, saved.Changes[1:]...)
+	c.Values = append(c.Values, fmt.Sprint(spec.Type, isHeadless(stored), spec.ExternalTrafficPolicy, allocatesNodePorts(stored)), fmt.Sprint(spec.IPFamilies, isDualStack(stored)),
+		fmt.Sprint("ports ", min(3, len(spec.Ports)), hasDuplicatePortNumber(stored)), fmt.Sprint("finalizer ", hasFinalizer(stored), stored.DeletionTimestamp != nil),
+		string(spec.SessionAffinity), fmt.Sprint("selector ", hasSelector(stored)), fmt.Sprint("externalIPs ", hasExternalIPs(stored)))
+	return c
+}
+
+// HistoryRequirements returns the requirements behind the kinds of Service and the changes of histories.
+func HistoryRequirements() (all []spec.ID) {
+	for _, c := range historyChanges {
+		all = append(all, c.Needs...)
+	}
+	for _, k := range Kinds {
+		all = append(all, k.Needs...)
+	}
+	return all
 }
 
 // randomChange combines up to maxChangesPerWrite random changes that apply to a Service of kind k.

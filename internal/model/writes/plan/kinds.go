@@ -16,6 +16,7 @@ type Kind struct {
 	DualStack   bool
 	Terminating bool
 	edits       []edit
+	live        *Kind // the kind that this one is a terminating copy of, if any
 }
 
 // The kinds that checks refer to by name.
@@ -65,7 +66,7 @@ var Kinds = []*Kind{
 // terminating returns a copy of k for a Service that has been deleted, but still exists because of a finalizer.
 func (k *Kind) terminating() *Kind {
 	deleted := *k
-	deleted.Name, deleted.Terminating = k.Name+" that is terminating", true
+	deleted.Name, deleted.Terminating, deleted.live = k.Name+" that is terminating", true, k
 	return &deleted
 }
 

@@ -22,7 +22,8 @@ type Case struct {
 	// Options creates the Service with non-default values in its optional fields. Static makes it request IPs and ports from the lower (static) bands.
 	Options, Static bool
 	// EveryRival makes competing Services request each cluster IP and node port in every possible way. Otherwise Turn selects one way.
-	EveryRival bool
+	// That is a create, unless AnyRival lets it be an update at times.
+	EveryRival, AnyRival bool
 	// Turn is a counter that varies the cases. Taken modulo the number of choices, it selects the verb, the obstacle and the competing request.
 	Turn int
 }

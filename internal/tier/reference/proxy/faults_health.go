@@ -25,6 +25,12 @@ var healthCheckFaults = []faultEdit{
 		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
 		portsForHealthCheck.In(b).Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
 	}},
+	{fault.New("health-check-counts-one-family", "The health check of a dual-stack Service counts the IPv4 endpoints, in whichever IP family it is asked.",
+		spec.ProxyHealthCheckPerFamily), func(b *book) {
+		isHealthCheckOfIPv6.In(b).Wrap(func(right func(*service, netip.Addr) bool) func(*service, netip.Addr) bool {
+			return func(s *service, asked netip.Addr) bool { return right(s, asked) && len(s.Spec.IPFamilies) < 2 }
+		})
+	}},
 	{fault.New("health-check-counts-unready", "The health check counts endpoints that are not ready.",
 		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails), func(b *book) { countsForHealthCheck.In(b).Replace((*Node).isLocal) }},
 	{fault.New("health-check-counts-remote", "The health check counts endpoints on other nodes.",

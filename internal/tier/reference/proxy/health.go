@@ -23,7 +23,6 @@ func (n *Node) HealthCheck(at netip.AddrPort, path string, isPortTaken bool) *ca
 	if n.programmed == nil {
 		return nil
 	}
-	ipv6 := at.Addr().Unmap().Is6()
 	s := n.programmed.healthCheckPorts[int(at.Port())]
 	if s == nil || !n.running || !servesHealthCheckOn.In(n.book).Do(n, at.Addr()) || !canOpenHealthCheckPort.In(n.book).Do(n, s, isPortTaken) {
 		return nil
@@ -31,6 +30,7 @@ func (n *Node) HealthCheck(at netip.AddrPort, path string, isPortTaken bool) *ca
 	if path != candidate.HealthCheckPath {
 		return &candidate.HTTPAnswer{Code: http.StatusNotFound}
 	}
+	ipv6 := isHealthCheckOfIPv6.In(n.book).Do(s, at.Addr())
 	seen := map[netip.Addr]bool{}
 	for _, sp := range portsForHealthCheck.In(n.book).Do(s) {
 		for _, e := range sp.endpoints(ipv6) {
@@ -48,6 +48,8 @@ var (
 	countsForHealthCheck = rulebook.Rule(registry, "proxy-health-check-counts-ready", func(n *Node, e *Endpoint) bool {
 		return e.Ready && n.isLocal(e)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails)
+
+	isHealthCheckOfIPv6 = rulebook.Rule(registry, "proxy-health-check-own-family", func(_ *service, asked netip.Addr) bool { return asked.Unmap().Is6() }, spec.ProxyHealthCheckPerFamily)
 
 	// nodePortAddresses also applies to health check node ports.
 	servesHealthCheckOn = rulebook.Rule(registry, "proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
