@@ -112,7 +112,7 @@ func (p Plan) Index() (all []definition.Check) {
 		d := &p[i]
 		c := definition.Check{Name: d.Name, Stable: checkid.JUnitName(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.deepens}
 		c.Versions, c.Needs = d.Conditions()
-		c.CanFail, c.Slow, c.Exploring = d.CanFail(), d.Slow, d.exploring
+		c.CanFail, c.Slow, c.Exploring = d.CanFail(), d.Slow, d.search != ""
 		c.FixedCIDRs, c.NodePorts = d.Ranges()
 		all = append(all, c)
 	}

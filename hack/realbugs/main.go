@@ -34,7 +34,7 @@ func main() {
 	flag.StringVar(&o.conformanceBinary, "conformance", "bin/conformance", "the program to score")
 	flag.StringVar(&o.labBinDir, "servers", "", "directory with the lab's other programs, of Kubernetes "+kubernetesVersion)
 	flag.StringVar(&o.workDir, "work", "bin/_realbugs", "directory for the programs and reports")
-	flag.StringVar(&o.runModes, "depths", "smoke,quick", "the runs to try in turn, until one catches the bug; with none, the bugs stay on in WORK/bin")
+	flag.StringVar(&o.runModes, "depths", "smoke,quick", "the runs to try in turn, such as explore=5m, until one catches the bug; with none, the bugs stay on in WORK/bin")
 	flag.StringVar(&o.bugPattern, "match", "", "score only the bugs whose name or behavior matches this regular expression")
 	flag.Parse()
 	if err := o.run(); err != nil {
@@ -107,8 +107,11 @@ func (o *options) runAgainstBug(ctx context.Context, b bug, depth string) (int, 
 		return 0, err
 	}
 	cmd := exec.Command(o.conformanceBinary, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // no context, so that the run can clean up after Ctrl-C
-	if b.Program != "" {
-		cmd.Args = append(cmd.Args, "--suite", suitesByProgram[b.Program])
+	if suites := suitesByProgram[b.Program]; suites != "" {
+		if strings.HasPrefix(depth, "explore=") {
+			suites = strings.TrimSuffix(suites, ",apischema") // it has no search
+		}
+		cmd.Args = append(cmd.Args, "--suite", suites)
 	}
 	began := time.Now()
 	output, failed := cmd.CombinedOutput()

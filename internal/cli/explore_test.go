@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"fmt"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -8,21 +11,140 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestExploringPassesTheReferenceInPart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	expectExit(t, dir, 0, "run --explore 1ms --seed 1")
+	stdout := expectExitAndOutput(t, dir, 0, "time was up", "run", "--explore", "1ns", "--seed", "1")
 	r := openDefaultReport(t, dir)
 	for _, c := range r.Checks {
 		if c.Verdict != result.Conformant || slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == c.Check }) {
 			t.Errorf("%s is %s, or is in the catalogue", c.Check, c.Verdict)
 		}
+		covered := fmt.Sprintf("%d histories with %d steps", c.Search.Histories, c.Search.Steps)
+		if c.Search.Combinations == 0 || !strings.Contains(stdout, covered) || !strings.Contains(mustReadFile(t, dir+"/conformance-report/report.md"), covered) {
+			t.Errorf("%s: %+v is not in the summary, or not in report.md:\n%s", c.Check, c.Search, stdout)
+		}
 	}
-	if len(r.Checks) != 3 || !r.Selection.Partial() {
+	if len(r.Checks) != 4 || !r.Selection.Partial() {
 		t.Errorf("%d checks ran, selection %+v", len(r.Checks), r.Selection)
+	}
+}
+
+func TestTheReportOfASearchDoesNotGrowWithItsRounds(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	dir := t.TempDir()
+	expectExit(t, dir, 0, "run --explore 3s --suite proxy --seed 2")
+	for _, c := range openDefaultReport(t, dir).Checks {
+		if len(c.Convergence) > 30 || len(c.Evidence) > 100 {
+			t.Errorf("%s has %d entries of convergence and %d of evidence", c.Check, len(c.Convergence), len(c.Evidence))
+		}
+	}
+}
+
+func TestWhatHasNoSearchIsRefusedWithItsCause(t *testing.T) {
+	t.Parallel()
+	expectExitAndOutput(t, t.TempDir(), 64, "has no search", "run", "--explore", "1s", "--suite", "apischema")
+	expectExit(t, t.TempDir(), 0, "run --explore 1ms --seed 1 --focus alloc-finalizer-keeps,proxy-affinity-timeout")
+}
+
+var rerunLine = regexp.MustCompile(`Rerun +\S+ (run .*)`)
+
+func TestThePrintedCommandReplaysAFindingUntilItIsFixed(t *testing.T) {
+	t.Parallel()
+	for _, selection := range effort.Cases(t, []string{
+		"allocation --fault duplicate-accepted", "allocation --fault last-update-leaks", "proxy --fault unready-endpoint-used", "proxy --fault internal-local-ignored",
+		"proxy --fault affinity-to-lost-endpoint", "proxy --fault affinity-never-expires",
+	}) {
+		dir := t.TempDir()
+		stdout := expectExitAndOutput(t, dir, 1, "--replay", strings.Fields("run --explore 5m --fail-fast --seed 1 --report-dir found --suite "+selection)...)
+		expectExit(t, dir, 1, rerunLine.FindStringSubmatch(stdout)[1]+" --report-dir again")
+		expectExit(t, dir, 0, "run --replay found/findings --report-dir fixed")
+		expectExitAndOutput(t, dir, 0, "fixed", "report", "diff", "found", "fixed")
+	}
+}
+
+func TestRerunRepeatsASearch(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const run = "run --seed 1 --fault cluster-ip-mutable "
+	expectExit(t, dir, 1, run+"--explore 5m --suite allocation --fail-fast --report-dir a")
+	expectExit(t, dir, 1, run+"--rerun a --fail-fast")
+}
+
+func TestAShorterSearchClearsNoFailure(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const run = "run --suite allocation --seed 1 --fault last-update-leaks "
+	expectExit(t, dir, 1, run+"--explore 5m --report-dir long")
+	expectExit(t, dir, 0, run+"--explore 1ns --report-dir short")
+	expectExit(t, dir, 1, "report merge long short --out merged")
+	if stdout, _, _ := runConformance(t, dir, "report", "diff", "short", "long"); strings.Contains(stdout, "new bug") {
+		t.Errorf("the shorter search did not get as far:\n%s", stdout)
+	}
+}
+
+func TestASearchGoesOnPastItsBaselineWithANewSeed(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	for _, c := range []struct{ suite, known, other string }{
+		{"proxy", "address-taken-over-lost", "internal-local-ignored"},
+		{"allocation", "node-port-leaks", "cluster-ip-mutable"},
+	} {
+		dir := t.TempDir()
+		run := "run --suite " + c.suite + " --fault " + c.known
+		expectExit(t, dir, 1, run+" --explore 5s --seed 1 --report-dir first")
+		baseline := expectExitAndOutput(t, dir, 0, "check: searches", "report", "baseline", "first")
+		if strings.Contains(baseline, "\nrun:") {
+			t.Errorf("the search is recorded as a run of the fixed checks:\n%s", baseline)
+		}
+		mustWriteFile(t, dir+"/baseline.yaml", baseline)
+		expectExit(t, dir, 0, run+" --explore 3s --seed 1 --expectations baseline.yaml")
+		for _, c := range openDefaultReport(t, dir).Checks {
+			if c.Search.Ended != search.TimeUp {
+				t.Errorf("%s: %+v", c.Check, c.Search)
+			}
+		}
+		expectExit(t, dir, 1, run+","+c.other+" --explore 5m --seed 1 --fail-fast --expectations baseline.yaml")
+	}
+	dir := t.TempDir()
+	mustWriteFile(t, dir+"/baseline.yaml", "format: 2\nrun: {seed: 1}\ndeviations: []\n")
+	expectExit(t, dir, 0, "run --explore 1ns --suite allocation --expectations baseline.yaml")
+	if openDefaultReport(t, dir).Seed == 1 {
+		t.Error("the search took the seed of the baseline")
+	}
+}
+
+// Users keep their findings, so these files must replay in every later release.
+func TestStoredFindingsReplay(t *testing.T) {
+	t.Parallel()
+	findings, err := filepath.Abs("testdata/findings")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	expectExitAndOutput(t, dir, 0, "replayed", "run", "--replay", findings)
+	expectExitAndOutput(t, dir, 1, "FAILED  "+string(spec.AllocFinalizerKeeps), "run", "--replay", findings, "--fault", "last-update-leaks")
+	expectExitAndOutput(t, dir, 1, "FAILED  proxy-internal-local", "run", "--replay", findings, "--fault", "internal-local-ignored")
+}
+
+func TestAFileThatIsNoFindingIsRefused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	expectExitAndOutput(t, dir, 64, "has no .json file", "run", "--replay", ".")
+	for content, want := range map[string]string{
+		`{}`:                           "is not a finding",
+		`{"format": 2}`:                "use a newer one",
+		`{"format": 1, "search": "x"}`: "unknown search",
+		`{"format": 1, "search": "traffic", "history": {}}`:                  "at least one state",
+		`{"format": 1, "search": "writes", "history": [{"changes": ["x"]}]}`: "step 1",
+	} {
+		mustWriteFile(t, dir+"/f.json", content)
+		expectExitAndOutput(t, dir, 64, want, "run", "--replay", "f.json")
 	}
 }
 
