@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -61,10 +62,17 @@ func TestThePrintedCommandReplaysAFindingUntilItIsFixed(t *testing.T) {
 		"proxy --fault affinity-to-lost-endpoint", "proxy --fault affinity-never-expires",
 	}) {
 		dir := t.TempDir()
-		stdout := expectExitAndOutput(t, dir, 1, "--replay", strings.Fields("run --explore 5m --fail-fast --seed 1 --report-dir found --suite "+selection)...)
+		stdout := expectExitAndOutput(t, dir, 1, "--replay", strings.Fields("run --explore 5m --fail-fast --seed 1 --suite "+selection)...)
+		saved := 0
+		for _, c := range openDefaultReport(t, dir).Checks {
+			saved += len(cmp.Or(c.Search, &search.Record{}).Findings)
+		}
+		if files, _ := filepath.Glob(dir + "/conformance-report/findings/*"); len(files) > saved {
+			t.Errorf("%s: the report has %d findings, but the files are %q", selection, saved, files)
+		}
 		expectExit(t, dir, 1, rerunLine.FindStringSubmatch(stdout)[1]+" --report-dir again")
-		expectExit(t, dir, 0, "run --replay found/findings --report-dir fixed")
-		expectExitAndOutput(t, dir, 0, "fixed", "report", "diff", "found", "fixed")
+		expectExit(t, dir, 0, "run --replay conformance-report/findings --report-dir fixed")
+		expectExitAndOutput(t, dir, 0, "fixed", "report", "diff", "conformance-report", "fixed")
 	}
 }
 

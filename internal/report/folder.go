@@ -34,6 +34,8 @@ type Folder struct {
 	partial *os.File
 	lock    *scratch.Lock
 	oldLogs *[]string // cluster log directories that existed before the run; a pointer keeps Folder comparable
+	// findings lists the files of findings that this run has written.
+	findings *[]string
 }
 
 // resultFiles are the files that Finish writes.
@@ -61,7 +63,7 @@ func OpenFolder(dir string) (*Folder, error) {
 		lock.Remove()
 		return nil, fmt.Errorf("report directory: %w", err)
 	}
-	return &Folder{dir: dir, partial: partial, lock: lock, oldLogs: new(clusterLogs(dir))}, nil
+	return &Folder{dir: dir, partial: partial, lock: lock, oldLogs: new(clusterLogs(dir)), findings: new([]string)}, nil
 }
 
 // setAside moves the reports and logs of the run before away, so that nobody takes them for those of this run, or of one that is killed.
@@ -160,10 +162,7 @@ func (f *Folder) Finish(r *Report) ([]string, error) {
 		return nil, fmt.Errorf("write report: %w", err)
 	}
 	paths, err := r.WriteFaces(f.dir, Faces...)
-	for i := range r.Checks {
-		err = cmp.Or(err, f.writeFindings(&r.Checks[i].Result))
-	}
-	if err != nil {
+	if err = cmp.Or(err, f.finishFindings(r)); err != nil {
 		return paths, err
 	}
 	if err := writeReports(f.dir, map[string][]byte{JSONFile: append(data, '\n')}); err != nil {

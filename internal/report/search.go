@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/search"
+	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
 // Searches reports whether the run searched at random or replayed findings, in place of the fixed checks.
@@ -96,8 +97,24 @@ func (f *Folder) writeFindings(r *result.Result) error {
 	for _, finding := range r.Search.Findings {
 		if _, err := os.Lstat(filepath.Join(f.dir, finding.Path())); err != nil { // the name has a digest, so a file that exists has this history, or is the user's
 			data, _ := json.MarshalIndent(finding, "", "  ") // the history is valid JSON
-			files[finding.Path()] = append(data, '\n')
+			files[finding.Path()], *f.findings = append(data, '\n'), append(*f.findings, finding.Path())
 		}
 	}
 	return writeReports(f.dir, files)
+}
+
+// finishFindings saves the findings of r, and removes those that this run saved before it had shrunk them.
+func (f *Folder) finishFindings(r *Report) (err error) {
+	superseded := slices.Clone(*f.findings)
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		err = cmp.Or(err, f.writeFindings(&c.Result))
+		for _, finding := range cmp.Or(c.Search, &search.Record{}).Findings {
+			superseded = slices.DeleteFunc(superseded, func(path string) bool { return path == finding.Path() })
+		}
+	}
+	if err != nil || len(superseded) == 0 {
+		return err
+	}
+	return owned.Reports.Update(f.dir, func(d *owned.Dir) error { return d.Remove(superseded...) })
 }

@@ -140,7 +140,7 @@ func (s *writeSequenceState) send(ctx context.Context, step plan.Step) bool {
 	s.releasedValues = slices.DeleteFunc(append(s.releasedValues, writes.Held(before)...), func(v writes.Value) bool { return slices.Contains(writes.Held(after), v) })
 	if after == nil {
 		s.createdServices = slices.DeleteFunc(s.createdServices, func(svc *corev1.Service) bool { return svc.Name == before.Name })
-	} else if before != nil {
+	} else if before != nil && after.ResourceVersion != before.ResourceVersion {
 		s.awaitCache(ctx, after)
 	}
 	s.before = before
