@@ -57,7 +57,7 @@ var rerunLine = regexp.MustCompile(`Rerun +\S+ (run .*)`)
 
 func TestThePrintedCommandReplaysAFindingUntilItIsFixed(t *testing.T) {
 	t.Parallel()
-	for _, selection := range effort.Cases(t, []string{
+	for _, selection := range effort.Cases([]string{
 		"allocation --fault duplicate-accepted", "allocation --fault last-update-leaks", "proxy --fault unready-endpoint-used", "proxy --fault internal-local-ignored",
 		"proxy --fault affinity-to-lost-endpoint", "proxy --fault affinity-never-expires",
 	}) {

@@ -132,7 +132,7 @@ func canFollow(history []scenario.State, next *scenario.State) bool {
 				return false
 			case is == nil:
 			case was.LongName != is.LongName, was.Selector != "" && is.Selector == "", was.Mirrored != is.Mirrored,
-				was.Incarnation != is.Incarnation && was.Mirrored, was.Incarnation == is.Incarnation && was.Families[0] != is.Families[0]:
+				was.Incarnation != is.Incarnation && was.Mirrored, was.Incarnation == is.Incarnation && (was.Families[0] != is.Families[0] || repeatsNodePort(&was, is)):
 				return false
 			}
 		}
@@ -154,6 +154,26 @@ func canFollow(history []scenario.State, next *scenario.State) bool {
 		}
 	}
 	return !next.SameObjects(was)
+}
+
+// repeatsNodePort reports whether two ports that may have shared a node port now have one protocol. An update keeps the node port of each name, and
+// kube-apiserver then responds with 500 (updateNodePorts in pkg/registry/core/service/storage/alloc.go).
+func repeatsNodePort(was, is *scenario.Service) bool {
+	shared := func(a, b scenario.Port) bool {
+		i := slices.IndexFunc(was.Ports, func(p scenario.Port) bool { return p.Name == a.Name })
+		k := slices.IndexFunc(was.Ports, func(p scenario.Port) bool { return p.Name == b.Name })
+		if i < 0 || k < 0 {
+			return false
+		}
+		a, b = was.Ports[i], was.Ports[k]
+		return a.Number != 0 && a.Number == b.Number || a.NodePort != 0 && a.NodePort == b.NodePort
+	}
+	for i, a := range is.Ports {
+		if slices.ContainsFunc(is.Ports[:i], func(b scenario.Port) bool { return a.Protocol == b.Protocol && shared(a, b) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // step is a state of a history, and the members that it was built from.

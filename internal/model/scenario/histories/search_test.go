@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/service-conformance/conformance/internal/model/novelty"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
@@ -42,5 +44,16 @@ func TestASearchDrawsValidHistoriesOfEveryBehavior(t *testing.T) {
 		if !is {
 			t.Errorf("no history has %s", what)
 		}
+	}
+}
+
+func TestPortsThatSharedANodePortNeverGetOneProtocol(t *testing.T) {
+	withSecond := func(number int32, protocol corev1.Protocol) scenario.State {
+		ports := []scenario.Port{{Name: "a", Number: 80, Protocol: corev1.ProtocolTCP}, {Name: "b", Number: number, Protocol: protocol}}
+		return scenario.State{Services: []scenario.Service{{Type: corev1.ServiceTypeNodePort, Families: "4", Ports: ports}}}
+	}
+	shared, apart, alike := withSecond(80, corev1.ProtocolUDP), withSecond(81, corev1.ProtocolUDP), withSecond(81, corev1.ProtocolTCP)
+	if canFollow([]scenario.State{shared, apart}, &alike) || !canFollow([]scenario.State{shared}, &apart) || !canFollow([]scenario.State{apart}, &alike) {
+		t.Error("only the update that repeats a node port must be left out")
 	}
 }
