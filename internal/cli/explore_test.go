@@ -50,7 +50,7 @@ func TestTheReportOfASearchDoesNotGrowWithItsRounds(t *testing.T) {
 func TestWhatHasNoSearchIsRefusedWithItsCause(t *testing.T) {
 	t.Parallel()
 	expectExitAndOutput(t, t.TempDir(), 64, "has no search", "run", "--explore", "1s", "--suite", "apischema")
-	expectExit(t, t.TempDir(), 0, "run --explore 1ms --seed 1 --focus alloc-finalizer-keeps,proxy-affinity-timeout")
+	expectExit(t, t.TempDir(), 0, "run --explore 1ms --seed 1 --focus alloc-finalizer-keeps,proxy-affinity-timeout,traffic-policies,field-rules")
 }
 
 var rerunLine = regexp.MustCompile(`Rerun +\S+ (run .*)`)
@@ -91,7 +91,7 @@ func TestAShorterSearchClearsNoFailure(t *testing.T) {
 	expectExit(t, dir, 1, run+"--explore 5m --report-dir long")
 	expectExit(t, dir, 0, run+"--explore 1ns --report-dir short")
 	expectExit(t, dir, 1, "report merge long short --out merged")
-	if stdout, _, _ := runConformance(t, dir, "report", "diff", "short", "long"); strings.Contains(stdout, "new bug") {
+	if stdout, _, _ := runConformance(t, dir, "report", "diff", "short", "long"); !strings.Contains(stdout, "0 new bugs") {
 		t.Errorf("the shorter search did not get as far:\n%s", stdout)
 	}
 }

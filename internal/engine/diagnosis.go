@@ -138,7 +138,8 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 			r.Context.Commands = r.Commands
 		}
 		if reported = append(reported, r); st.search != nil {
-			r.Observations[0].Shrunk = false // a baseline must list the shrunk case too, because the next search meets the bug in other histories
+			// Only the shrunk case identifies the bug. The settings of the others are accidents of their histories, which no baseline could list.
+			r.Observations[0].Shrunk, r.Observations[0].Similar = false, nil
 			st.search.Report(r, c.history())
 		}
 	}

@@ -45,7 +45,9 @@ func (r *Report) selectedParts(catalogue *spec.Catalogue) (parts []verdict.Part)
 				p.Requirements = append(p.Requirements, id)
 			}
 		}
-		if b := sixbehaviors.Named(pattern); b != nil {
+		if s.Searches() { // a search decides only its own requirement, and the run was refused unless one can fail what the pattern names
+			p = checksWhere(p.Name, func(*CheckVerdict) bool { return true })
+		} else if b := sixbehaviors.Named(pattern); b != nil {
 			p.Behavior = b.Name
 		} else if p.Requirements == nil {
 			p = checksWhere(p.Name, func(c *CheckVerdict) bool { return matches(c.Check) })

@@ -27,6 +27,7 @@ func Option(name string, validate func(history []byte) error) check.Option {
 
 // Validate returns an error unless some search can replay the finding.
 func Validate(f *search.Finding) error {
+	check.All() // declares the checks, and so calls Option
 	if validate := validators[f.Search]; validate != nil {
 		return validate(f.History)
 	}

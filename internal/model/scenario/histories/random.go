@@ -21,6 +21,8 @@ type member struct {
 	incarnation int
 	// deleted leaves only the EndpointSlices, so that a proxy which misses the deletion still forwards. The next step creates the Service again.
 	deleted bool
+	// returned is set in the step that creates it again.
+	returned bool
 }
 
 // addresses selects a Service's addresses by number. Equal numbers select the same ones.
@@ -183,11 +185,12 @@ type step struct {
 }
 
 // drawStep returns a valid step after the given states. Its change applies after any deleted Service has returned, with random addresses.
-func (g *generator) drawStep(states []scenario.State, before []member, change func(members []member)) (step, novelty.Case) {
+func (g *generator) drawStep(states []scenario.State, before []member, change func(members []member) bool) (step, novelty.Case) {
 	for {
 		members := slices.Clone(before)
 		for i := range members {
-			if m := &members[i]; m.deleted {
+			m := &members[i]
+			if m.returned = m.deleted; m.returned {
 				m.deleted, m.incarnation = false, m.incarnation+min(len(states), 1)
 				m.external, m.port = g.IntN(scenario.Externals), g.Int32N(int32(len(members)))
 				if len(members) > 1 {
@@ -196,7 +199,9 @@ func (g *generator) drawStep(states []scenario.State, before []member, change fu
 				}
 			}
 		}
-		change(members)
+		if !change(members) {
+			continue
+		}
 		if state, ok := g.stateOf(members); ok && canFollow(states, &state) {
 			return step{members, state}, describeStep(before, members)
 		}
@@ -236,11 +241,12 @@ func describeStep(before, after []member) (most novelty.Case) {
 }
 
 // nextChange returns a function that makes one kind of change to random members. If it keeps giving invalid steps, it moves on to another kind.
-func (g *generator) nextChange() func([]member) {
-	const triesPerCollision = 12
+// The function returns false if it has picked a member that has just returned, and so has no address to give up or to change.
+func (g *generator) nextChange() func([]member) bool {
+	const triesPerCollision = 200
 	var collide collision
 	tries := 0
-	return func(members []member) {
+	return func(members []member) bool {
 		order := g.Perm(len(members))
 		a, b := &members[order[0]], &members[order[len(order)-1]]
 		if g.Float64() < g.changeShare {
@@ -248,7 +254,10 @@ func (g *generator) nextChange() func([]member) {
 			if g.IntN(8) == 0 {
 				a.incarnation++
 			}
-			return
+			return true
+		}
+		if a != b && (a.returned || b.returned) {
+			return false
 		}
 		if tries%triesPerCollision == 0 {
 			if len(g.remaining) == 0 {
@@ -262,6 +271,7 @@ func (g *generator) nextChange() func([]member) {
 			b = &member{}
 		}
 		collide(g, a, b)
+		return true
 	}
 }
 
@@ -272,7 +282,10 @@ func (g *generator) history(first func() coverage.Choice, count int, events []Ch
 	for i, event := range append([]Change{noChange}, events...) {
 		change := g.nextChange()
 		if i == 0 {
-			change = func(members []member) { g.begin(members, first()) }
+			change = func(members []member) bool {
+				g.begin(members, first())
+				return true
+			}
 		}
 		next, c := novelty.Prefer(g.seen, func() (step, novelty.Case) { return g.drawStep(b.States, now, change) })
 		g.seen.Add(c)

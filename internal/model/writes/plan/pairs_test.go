@@ -77,7 +77,7 @@ func TestRandomStepsMeetEveryChangeVerbAndObstacle(t *testing.T) {
 			t.Errorf("no step is to %s", c.Name)
 		}
 	}
-	if want := len(UpdateVerbs) + len(Deletion.Verbs()); len(verbs) != want || len(obstacles) != int(OtherManager)+1 {
+	if want := len(UpdateVerbs) + len(Deletion.Verbs()) + 1; len(verbs) != want || !verbs[Create] || len(obstacles) != int(OtherManager)+1 {
 		t.Errorf("verbs %v, obstacles %v", verbs, obstacles)
 	}
 }
