@@ -16,12 +16,15 @@ import (
 )
 
 // mergeSchema has the merge strategies that the API reference gives for the spec. Other maps merge by key, and other lists are atomic.
+// It also names each field that has a map below it. Otherwise the map would go with its last applied key, although another manager owns that key too.
 const mergeSchema = `
 types:
 - name: service
   map:
     elementType: {namedType: any}
     fields:
+    - name: metadata
+      type: {map: {elementType: {namedType: any}, fields: [{name: labels, type: {namedType: any}}, {name: annotations, type: {namedType: any}}]}}
     - name: spec
       type:
         map:
@@ -29,6 +32,7 @@ types:
           fields:
           - {name: selector, type: {map: {elementType: {scalar: string}, elementRelationship: atomic}}}
           - {name: ports, type: {list: {elementType: {namedType: port}, elementRelationship: associative, keys: [port, protocol]}}}
+          - {name: sessionAffinityConfig, type: {map: {elementType: {namedType: any}, fields: [{name: clientIP, type: {namedType: any}}]}}}
 - name: port
   map:
     elementType: {namedType: any}
