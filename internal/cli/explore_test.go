@@ -91,6 +91,9 @@ func TestAShorterSearchClearsNoFailure(t *testing.T) {
 	expectExit(t, dir, 1, run+"--explore 5m --report-dir long")
 	expectExit(t, dir, 0, run+"--explore 1ns --report-dir short")
 	expectExit(t, dir, 1, "report merge long short --out merged")
+	if files, _ := filepath.Glob(dir + "/merged/findings/*"); len(files) == 0 || !strings.Contains(mustReadFile(t, dir+"/merged/report.md"), "--replay merged/findings/") {
+		t.Errorf("the merged report does not replay its own files, %q", files)
+	}
 	if stdout, _, _ := runConformance(t, dir, "report", "diff", "short", "long"); !strings.Contains(stdout, "0 new bugs") {
 		t.Errorf("the shorter search did not get as far:\n%s", stdout)
 	}

@@ -157,6 +157,9 @@ func (f *Folder) keep(what any) error {
 
 // Finish writes report.json and its faces, each complete or not at all, and returns their paths, report.json last.
 func (f *Folder) Finish(r *Report) ([]string, error) {
+	if r.Selection.Searches() { // it may come from another directory, as on kind or in a merge
+		r.Selection.ReportDir = f.dir
+	}
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("write report: %w", err)
