@@ -76,10 +76,12 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	return step
 }
 
+var invalidHistoryChanges = slices.Concat(invalidValueChanges, invalidAllocationChanges, invalidEdgeChanges)
+
 // randomInvalidCase returns a request that must be rejected: an update of a Service of kind k, or the creation of another like it.
 func randomInvalidCase(r *rand.Rand, k *Kind) (c Case) {
 	for manifest := k.Manifest(Placeholders()); c.Change == nil || !c.Change.AppliesTo(manifest); {
-		c.Change = pickRandom(r, pickRandom(r, invalidValueChanges, invalidValueChanges, invalidAllocationChanges)...)
+		c.Change = pickRandom(r, invalidHistoryChanges...)
 	}
 	if c.Verb = pickRandom(r, c.Change.Verbs()...); slices.Contains(invalidValueChanges, c.Change) {
 		c.Obstacle = pickRandom(r, None, None, None, DryRun)
@@ -122,7 +124,7 @@ func randomChange(r *rand.Rand, k *Kind) *Change {
 		parts = append(parts, RemoveFinalizer)
 	}
 	for n := 1 + r.IntN(maxChangesPerWrite); len(parts) < n; {
-		part := pickRandom(r, pickRandom(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, []*Change{addFinalizerChange})...)
+		part := pickRandom(r, pickRandom(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, append([]*Change{addFinalizerChange}, validEdgeChanges...))...)
 		if part == Deletion || slices.Contains(parts, part) || part == addFinalizerChange && k.Terminating { // a terminating Service cannot gain a finalizer
 			continue
 		}

@@ -31,8 +31,8 @@ var (
 	sourceNames = []string{FreshValues: "", ReleasedValues: "released", HeldValues: "held"}
 )
 
-// historyChanges lists every change that a history can make.
-var historyChanges = slices.Concat(Changes, Options, optionChanges, []*Change{addFinalizerChange, requestAllValuesChange}, invalidValueChanges, invalidAllocationChanges)
+// historyChanges lists every change that a history can make. A new one that repeats a name must come after the others of that name.
+var historyChanges = slices.Concat(Changes, Options, optionChanges, []*Change{addFinalizerChange, requestAllValuesChange}, invalidHistoryChanges, validEdgeChanges)
 
 // savedNames gives each of historyChanges a unique name. A name that occurs again gets a number.
 var savedNames = sync.OnceValue(func() (names []string) {
