@@ -104,6 +104,9 @@ func (t *experimentRun) sendCompetingRequest(ctx context.Context, v writes.Value
 }
 
 func (t *experimentRun) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Service) {
+	if t.search != nil && v.IP.IsValid() { // these requests allocate nothing that the repair loop could release, and their delays would take half of a search's time
+		ctx = check.WithoutDelay(ctx)
+	}
 	for _, r := range t.competingRequestsFor(v) {
 		if a := t.sendCompetingRequest(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
 			subject := fmt.Sprintf("a request for %s, which Service %s holds", v, owner.Name)
