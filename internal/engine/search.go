@@ -61,13 +61,12 @@ func (st *Stage) Search(ctx context.Context) {
 	st.search.Run(func(data []byte) bool { return st.replay(ctx, data) }, func() {
 		var batch []scenario.Scenario
 		for external := 0; external < st.maxBatchSize() && len(batch) < st.roundSize(); {
-			s, ok := scenario.Scenario{}, true
-			if st.testsSessionTimeouts {
-				s, ok = source.Timeouts()
-			} else {
+			var s scenario.Scenario
+			if !st.testsSessionTimeouts {
 				s = source.Traffic()
-			}
-			if !ok {
+			} else if timed, ok := source.Timeouts(); ok {
+				s = timed
+			} else {
 				check.LeaveUnjudged("a cluster with two schedulable nodes", "no client has several endpoints to choose from")
 			}
 			if usesExternalAddresses(s) {
