@@ -243,7 +243,7 @@ func describeStep(before, after []member) (most novelty.Case) {
 // nextChange returns a function that makes one kind of change to random members. If it keeps giving invalid steps, it moves on to another kind.
 // The function returns false if it has picked a member that has just returned, and so has no address to give up or to change.
 func (g *generator) nextChange() func([]member) bool {
-	const triesPerCollision = 60
+	const triesPerCollision = 200
 	var collide collision
 	tries := 0
 	return func(members []member) bool {
