@@ -66,7 +66,12 @@ func TestABaselineDoesNotChangeWhichFailedCasesAreRecorded(t *testing.T) {
 		expectExit(t, dir, 0, "report baseline plain --update baseline.yaml")
 		expectExit(t, dir, 0, run+" --expectations baseline.yaml --report-dir job")
 		if plain, job := triedAndFailed(t, filepath.Join(dir, "plain")), triedAndFailed(t, filepath.Join(dir, "job")); !maps.Equal(plain, job) {
-			t.Errorf("%s: %d kinds of case failed without the baseline, and %d with it", fault, len(plain), len(job))
+			maps.DeleteFunc(plain, func(kind string, _ bool) bool {
+				both := job[kind]
+				delete(job, kind)
+				return both
+			})
+			t.Errorf("%s: failed only without the baseline: %v\nonly with it: %v", fault, plain, job)
 		}
 	}
 }

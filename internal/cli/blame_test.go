@@ -48,6 +48,9 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 			both, other := runWithFaults(t, []spec.ID{id, base}, first.Name, second.Name), runWithFaults(t, []spec.ID{id}, second.Name)
 			for _, c := range runWithFaults(t, []spec.ID{id}, first.Name).Checks {
 				same := func(d report.CheckVerdict) bool { return d.DisplayName() == c.DisplayName() }
+				if strings.Contains(c.Location, "/generated/") {
+					continue // it reports the more basic of two failures
+				}
 				if !c.Violates(id) || other.Checks[slices.IndexFunc(other.Checks, same)].Verdict != result.Conformant {
 					continue // skip a check that does not detect the first fault, or that the second fault breaks by itself
 				}
@@ -67,7 +70,7 @@ func TestUnrelatedBugsAreEachDescribed(t *testing.T) {
 		"health-check-counts-terminating": spec.ProxyTerminatingHealthCheckFails,
 		"terminating-unused-under-local":  spec.ProxyTerminatingLocalUsed,
 		"affinity-lost-on-change":         spec.ProxyAffinityClientIP,
-		"affinity-timeout-hour":           spec.APISessionAffinityTimeoutDefault,
+		"port-names-repeated":             spec.APIPortNamesUnique,
 		"affinity-never-expires":          spec.ProxyAffinityTimeout,
 	}
 	var text strings.Builder

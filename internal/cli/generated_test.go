@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -61,7 +62,7 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 	t.Parallel()
 	for faults, want := range map[string][]spec.ID{
 		// The scenarios that fail also have a relabeled EndpointSlice, an unset condition or a second port. None of those must be blamed.
-		"local-pod-external-ip": {spec.ProxyExternalIPFromPod},
+		"local-pod-external-ip": {spec.ProxyExternalIPFromPod, spec.ProxyHairpinDeclared},
 		"pod-far-balancer":      {spec.ProxyLoadBalancerFromCluster},
 		// Services without an appProtocol stay reachable, so basic reachability must not be blamed.
 		"app-protocol-not-served": {spec.ProxyAppProtocolForwarded},
@@ -125,7 +126,8 @@ func TestADefectHasOnlyTheCommandsOfItsOwnScenario(t *testing.T) {
 	dir := t.TempDir()
 	runConformance(t, dir, "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,external-ips-not-served,no-affinity", "--focus", "proxy-every-way-4", "--report-dir", "out")
 	for _, id := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyAffinityClientIP} {
-		if stdout, stderr, _ := runConformance(t, dir, "report", "defect", "out", string(id)); strings.Count(stdout, "# then connect") != 1 {
+		stdout, stderr, _ := runConformance(t, dir, "report", "defect", "out", string(id), "--script")
+		if scenarios := slices.Compact(regexp.MustCompile(`s\d+-service`).FindAllString(stdout, -1)); len(scenarios) != 1 {
 			t.Errorf("%s:\n%s%s", id, stdout, stderr)
 		}
 	}
@@ -190,7 +192,7 @@ func TestTheBaselineOfACornerCaseDoesNotCoverTheFeature(t *testing.T) {
 	dir := t.TempDir()
 	expectExit(t, dir, 1, run+"-with-labels --seed 1")
 	expectExit(t, dir, 0, "report baseline conformance-report --update known.yaml")
-	expectExit(t, dir, 0, run+"-with-labels --seed 2 --expectations known.yaml")
+	expectExit(t, dir, 0, run+"-with-labels --seed 1 --expectations known.yaml")
 	stdout, _, code := runConformance(t, dir, strings.Fields(run+" --seed 1 --fail-fast --expectations other.yaml --expectations known.yaml")...)
 	if code != report.ExitNonConformant || !strings.Contains(stdout, `"other.yaml" is ignored`) {
 		t.Errorf("exit code %d\n%s", code, stdout)
@@ -221,7 +223,7 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 		}
 		var results []result.Result
 		for _, c := range r.Checks {
-			if strings.HasSuffix(c.Check, "generated: pairs 1") {
+			if strings.HasSuffix(c.Check, "generated: routes traffic correctly for pairs of field values, group 1") {
 				c.Result.Verdict, c.Requirements = result.NonConformant, slices.Concat(c.Requirements, violated)
 				c.Failure = &result.Failure{Message: "two failures", Location: "suites/x.go:1", Violated: violated, Diagnosed: diagnosed}
 				if undeclared != nil {

@@ -35,7 +35,7 @@ func TestLeakedNodePorts(t *testing.T) {
 		{"one port is left", 0, band - 1, nil, []string{create, update, request, probed}, 0},
 		{"a dry run reserves it", 0, band - 1, []*fault.Fault{fault.Named("dry-run-reserves")}, []string{create, update}, 1},
 		{"dry runs that reserve ports fail no other check", 0, 0, []*fault.Fault{fault.Named("dry-run-reserves")}, []string{probed}, 0},
-		{"no port of the band can be requested", 0, band, nil, []string{request}, 1},
+		{"no port of the band can be requested", 0, band, nil, []string{request}, report.ExitUnknown},
 		{"the only unused ports have leaked", band - 2, 2, nil, []string{request, probed}, report.ExitUnknown},
 	}) {
 		for _, focus := range c.checks {

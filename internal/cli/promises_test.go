@@ -88,11 +88,13 @@ func TestPartialSupportOfAPathIsNoWorseThanNone(t *testing.T) {
 	t.Parallel()
 	const focus = " --focus proxy-loadbalancer-from-cluster-1,proxy-external-local-from-cluster-1,proxy-every-way*:*,proxy-slice-relabeled-1"
 	const other = "--variant another-proxy --fault "
+	// A check that --focus names by its ID must be decided, and another proxy can leave this one untested.
+	const otherFocus = " --focus proxy-loadbalancer-*r:*,proxy-external-local-from-cluster-1,proxy-every-way*:*,proxy-slice-relabeled-1"
 	for _, c := range effort.Cases([]promiseCase{
 		{"", "--fault local-pod-external-ip" + focus, 0, []spec.ID{spec.ProxyExternalIPFromPod, spec.ProxyHairpinDeclared}},
 		{"", "--fault far-external-ip --lacking routed-client --focus proxy-internal-local-from-cluster-1,proxy-external-ip-reachable-1", 0, []spec.ID{spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod}},
-		{"", other + "load-balancer-not-from-inside" + focus, 0, nil},
-		{"", other + "pod-far-balancer,local-host-balancer" + focus, 0, nil},
+		{"", other + "load-balancer-not-from-inside" + otherFocus, 0, nil},
+		{"", other + "pod-far-balancer,local-host-balancer" + otherFocus, 0, nil},
 		// kube-proxy must answer on a load balancer IP, and no proxy may choose endpoints by the wrong policy.
 		{"", "--fault pod-far-balancer --focus proxy-loadbalancer-from-cluster-1", 1, []spec.ID{spec.ProxyLoadBalancerFromCluster}},
 		{"profiles: [distribution, kube-proxy]", other + "pod-far-balancer --focus proxy-loadbalancer-from-cluster-1", 1, []spec.ID{spec.ProxyLoadBalancerFromCluster}},
@@ -105,7 +107,7 @@ func TestPartialSupportOfAPathIsNoWorseThanNone(t *testing.T) {
 func TestTrafficLeftToTheLoadBalancerIsOutOfScope(t *testing.T) {
 	t.Parallel()
 	const id = spec.ProxyLoadBalancerFromCluster
-	r := promiseCase{"", "--variant another-proxy --fault load-balancer-not-from-inside --focus proxy-loadbalancer-reachable-1," + string(id) + "-1", 0, nil}.run(t)
+	r := promiseCase{"", "--variant another-proxy --fault load-balancer-not-from-inside --focus proxy-loadbalancer-reachable-1," + string(id) + "-1", report.ExitUnknown, nil}.run(t)
 	if got := r.ByID()[id]; got.Verdict != result.NotJudged || !got.OutOfScope {
 		t.Errorf("%+v, want not tested and out of scope", got)
 	}

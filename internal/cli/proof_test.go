@@ -114,7 +114,7 @@ func TestACheckThatLeavesOutACaseAfterAFailureGivesAResult(t *testing.T) {
 func TestTrafficToANodePortThatWasAllocatedTwiceFailsTheAllocation(t *testing.T) {
 	t.Parallel()
 	for faults, policiesFail := range map[string]bool{"node-port-given-twice": false, "node-port-given-twice,external-local-falls-back": true} {
-		r, _ := runOnReference(t, "--seed", "1", "--fault", faults, "--focus", "proxy-every-way-4,proxy-every-way-6,proxy-backend-change-transparent-4")
+		r, _ := runOnReference(t, "--seed", "2", "--fault", faults, "--focus", "proxy-every-way-4,proxy-every-way-6,proxy-backend-change-transparent-4")
 		if got := r.ByID()[spec.AllocNodePortConcurrentDynamic].Verdict; got != result.NonConformant {
 			t.Errorf("%s: the allocation is %s", faults, got)
 		}

@@ -22,7 +22,7 @@ func TestDefectScript(t *testing.T) {
 		{"watch-repeats", "api-watch-from-version", report.ExitUnknown, []string{"no sound script: the check observes a watch", "rerun: conformance run --seed 7 --fault watch-repeats --focus api-watch-from-version"}},
 	} {
 		dir := t.TempDir()
-		ran, _, _ := runConformance(t, dir, "run", "--seed", "7", "--fault", c.fault, "--focus", c.requirement)
+		ran, _, _ := runConformance(t, dir, "run", "--seed", "7", "--fault", c.fault, "--focus", c.requirement+":*")
 		if offered := strings.Contains(ran, "Script    conformance report defect conformance-report "+c.requirement+" --script"); offered != (c.code == report.ExitConformant) {
 			t.Errorf("%s: the run offers a reproducer: %t\n%s", c.fault, offered, ran)
 		}
@@ -39,7 +39,7 @@ func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 	r := &report.Report{Seed: 7, Selection: &report.Selection{Arguments: strings.Fields("certify --out bundle --tier cluster --kubeconfig kc --disposable " +
 		"--namespace-label team=net --toleration dedicated=test --node-selector pool=test --base-image mirror.example/busybox --image-pull-secret ci/login")}}
 	f := flagsFromReport(r)
-	if got, want := f.rerunCommand([]string{"proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
+	if got, want := f.rerunCommand([]string{"--focus", "proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want it to start with %q", got, want)
 	}
 	p, err := f.reproducerPolicy()

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type Folder struct {
 	partial *os.File
 	lock    *scratch.Lock
 	oldLogs *[]string // cluster log directories that existed before the run; a pointer keeps Folder comparable
+	// findings lists the files of findings that this run has written.
+	findings *[]string
 }
 
 // resultFiles are the files that Finish writes.
@@ -60,7 +63,7 @@ func OpenFolder(dir string) (*Folder, error) {
 		lock.Remove()
 		return nil, fmt.Errorf("report directory: %w", err)
 	}
-	return &Folder{dir: dir, partial: partial, lock: lock, oldLogs: new(clusterLogs(dir))}, nil
+	return &Folder{dir: dir, partial: partial, lock: lock, oldLogs: new(clusterLogs(dir)), findings: new([]string)}, nil
 }
 
 // setAside moves the reports and logs of the run before away, so that nobody takes them for those of this run, or of one that is killed.
@@ -139,8 +142,8 @@ func CheckFolder(dir string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// Add keeps a result.
-func (f *Folder) Add(r *result.Result) error { return f.keep(r) }
+// Add keeps a result. It replaces an earlier one of the same search.
+func (f *Folder) Add(r *result.Result) error { return errors.Join(f.keep(r), f.writeFindings(r)) }
 
 // keep writes a line that a crash leaves.
 func (f *Folder) keep(what any) error {
@@ -154,12 +157,15 @@ func (f *Folder) keep(what any) error {
 
 // Finish writes report.json and its faces, each complete or not at all, and returns their paths, report.json last.
 func (f *Folder) Finish(r *Report) ([]string, error) {
+	if r.Selection.Searches() { // it may come from another directory, as on kind or in a merge
+		r.Selection.ReportDir = f.dir
+	}
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("write report: %w", err)
 	}
 	paths, err := r.WriteFaces(f.dir, Faces...)
-	if err != nil {
+	if err = cmp.Or(err, f.finishFindings(r)); err != nil {
 		return paths, err
 	}
 	if err := writeReports(f.dir, map[string][]byte{JSONFile: append(data, '\n')}); err != nil {

@@ -33,7 +33,7 @@ type Declaration struct {
 	AloneUnless   spec.Capability   `json:"-"`
 	Long          bool              `json:"-"`
 	FirstSlice    bool              `json:"-"`
-	Exploring     bool              `json:"-"`
+	Search        string            `json:"-"`
 	Needs         []spec.Capability `json:"-"`
 	Claiming      []string          `json:"-"`
 	Aside         []spec.ID         `json:"-"`

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result/definition"
+	"github.com/service-conformance/conformance/internal/result/search"
 )
 
 // declared holds the checks of the imported suites. Building Ginkgo's spec tree fills declared.building; declared.all keeps the first full list.
@@ -20,7 +21,7 @@ func init() {
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
 func All() []Declaration {
-	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.Exploring })
+	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.Search != "" })
 }
 
 func allChecksIncludingExploring() []Declaration {
@@ -49,7 +50,7 @@ type Plan []Declaration
 func (s *Setup) Plan() Plan { return s.plan(allChecksIncludingExploring()) }
 
 func (s *Setup) plan(checks []Declaration) Plan {
-	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.Exploring && s.Explore == 0 })
+	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.Search != "" && !d.isSelectedBy(s) })
 	for i := range checks {
 		d := &checks[i]
 		cidrs, others := s.cidrsOf(d)
@@ -91,7 +92,7 @@ func (p Plan) Index() (all []definition.Check) {
 		d := &p[i]
 		c := definition.Check{Name: d.Name, Stable: checkid.JUnitName(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.Deepens}
 		c.Versions, c.Needs = d.Conditions()
-		c.CanFail, c.Slow, c.Exploring = d.CanFail(), d.Slow, d.Exploring
+		c.CanFail, c.Slow, c.Exploring = d.CanFail(), d.Slow, d.Search != ""
 		c.FixedCIDRs, c.NodePorts = d.Ranges()
 		all = append(all, c)
 	}
@@ -101,7 +102,7 @@ func (p Plan) Index() (all []definition.Check) {
 // cidrsOf returns the Service CIDRs on which this run executes check d, with "" if d specifies none. The result others is true if d is
 // skipped because it needs CIDRs that the run does not include.
 func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
-	if d.Exploring != (s.Explore > 0) || s.Select != nil && !s.Select(*d) {
+	if !d.isSelectedBy(s) || s.Select != nil && !s.Select(*d) {
 		return nil, false
 	}
 	cidrs = d.ServiceCIDRs
@@ -140,4 +141,12 @@ func (s *Setup) timeoutOf(d *Declaration) time.Duration {
 	}
 	longerWaits := int(min((s.MaxWait+ConvergenceBound-1)/ConvergenceBound, 1000)) // the limit prevents an overflow
 	return d.Timeout*time.Duration(max(1, s.Candidate.Describe().Patience, longerWaits)) + s.Explore
+}
+
+// isSelectedBy reports whether d is among the kind of checks that the run has: the fixed ones, all searches, or those with a finding to replay.
+func (d *Declaration) isSelectedBy(s *Setup) bool {
+	if d.Search == "" {
+		return s.Explore == 0 && len(s.Replay) == 0
+	}
+	return s.Explore > 0 || slices.ContainsFunc(s.Replay, func(f search.Finding) bool { return f.Search == d.Search })
 }

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -63,4 +64,12 @@ func (e *Entry) toRecapRequest() recap.Request {
 	return recap.Request{
 		Method: e.Method, Target: e.Target, ContentType: e.ContentType, Body: e.Body, Response: e.response, Code: e.Code, Concurrent: e.concurrent, Action: e.Action,
 	}
+}
+
+// KeepOnlyPods forgets all entries but those of pods, which the next history of a search reuses.
+func (j *Journal) KeepOnlyPods() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.entries = slices.DeleteFunc(j.entries, func(e *Entry) bool { return e.Pod == nil })
+	j.cluster, j.changes, j.rejected, j.obstacle, j.trimmed = nil, slices.Clone(j.entries), nil, "", false
 }
