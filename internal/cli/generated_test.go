@@ -140,8 +140,8 @@ func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 	t.Parallel()
 	const known = "deviations:\n- requirement: proxy-loadbalancer-from-cluster\n  reason: Known.\n"
 	for faults, want := range map[string]int{
-		"pod-far-balancer":                         report.ExitConformant,
-		"pod-far-balancer,source-ranges-of-others": report.ExitNonConformant,
+		"pod-far-balancer":                       report.ExitConformant,
+		"pod-far-balancer,outside-far-node-port": report.ExitNonConformant,
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(known), 0o600); err != nil {
