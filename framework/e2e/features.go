@@ -159,7 +159,7 @@ func (r *sharedRun) runChecks(ctx context.Context, t *testing.T, config *envconf
 		var summary strings.Builder
 		result.WriteSummary(&summary, report.Palette{})
 		t.Logf("results for all features:\n%s", strings.TrimRight(summary.String(), "\n"))
-		if len(result.Objections) > 0 {
+		if len(result.Objections) > 0 || result.ExitCode() == report.ExitUnknown && result.Summary.Checks.Unknown == 0 { // no assessment fails for these
 			t.Error("conformance: a selected part of the run was not tested; the results above say why")
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,18 +39,21 @@ func TestAnEntryWithoutConditionsDoesNotHideASecondBug(t *testing.T) {
 }
 
 // triedAndFailed returns the cases that failed in a report, as a baseline tells them apart.
-func triedAndFailed(t *testing.T, dir string) map[string]bool {
+// triedAndFailed returns the kinds of failed case, by check and requirement.
+func triedAndFailed(t *testing.T, dir string) map[string][]string {
 	t.Helper()
 	r, err := report.Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[string]bool{}
+	all := map[string][]string{}
 	for _, c := range r.Checks {
 		for _, o := range c.Outcomes {
 			for _, failed := range o.FailedCases(c.Check, c.Requirements) {
 				if o.State == verdict.Violated {
-					all[fmt.Sprint(failed.Listed())] = true
+					listed := failed.Listed()
+					key := fmt.Sprint(listed.Check, " ", listed.Requirement)
+					all[key] = append(all[key], fmt.Sprint(listed.Pattern))
 				}
 			}
 		}
@@ -65,13 +69,12 @@ func TestABaselineDoesNotChangeWhichFailedCasesAreRecorded(t *testing.T) {
 		expectExit(t, dir, 1, run+" --report-dir plain")
 		expectExit(t, dir, 0, "report baseline plain --update baseline.yaml")
 		expectExit(t, dir, 0, run+" --expectations baseline.yaml --report-dir job")
-		if plain, job := triedAndFailed(t, filepath.Join(dir, "plain")), triedAndFailed(t, filepath.Join(dir, "job")); !maps.Equal(plain, job) {
-			maps.DeleteFunc(plain, func(kind string, _ bool) bool {
-				both := job[kind]
-				delete(job, kind)
-				return both
-			})
-			t.Errorf("%s: failed only without the baseline: %v\nonly with it: %v", fault, plain, job)
+		// Shrinking adds simpler cases, and a baseline may shorten it.
+		plain, job := triedAndFailed(t, filepath.Join(dir, "plain")), triedAndFailed(t, filepath.Join(dir, "job"))
+		if !maps.EqualFunc(plain, job, func(without, with []string) bool {
+			return !slices.ContainsFunc(with, func(kind string) bool { return !slices.Contains(without, kind) })
+		}) {
+			t.Errorf("%s: failed without the baseline: %v\nwith it: %v", fault, plain, job)
 		}
 	}
 }

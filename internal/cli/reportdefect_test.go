@@ -18,7 +18,7 @@ func TestDefectScript(t *testing.T) {
 	}{
 		{"port-names-repeated", "api-port-names-unique", report.ExitConformant, []string{"#!/usr/bin/env bash\n", "expect status is 422"}},
 		{"update-keeps-address", "alloc-external-name-releases", report.ExitConformant, []string{"request PATCH", "retry"}},
-		{"internal-local-ignored", "proxy-internal-local-drops", report.ExitConformant, []string{"start_pod", "expect_outcomes", "any-of refused unreachable dropped reset\n"}},
+		{"internal-local-falls-back", "proxy-internal-local-drops", report.ExitConformant, []string{"start_pod", "expect_outcomes", "any-of refused unreachable dropped reset\n"}},
 		{"watch-repeats", "api-watch-from-version", report.ExitUnknown, []string{"no sound script: the check observes a watch", "rerun: conformance run --seed 7 --fault watch-repeats --focus api-watch-from-version"}},
 	} {
 		dir := t.TempDir()

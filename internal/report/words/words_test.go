@@ -88,7 +88,7 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 	}
 }
 
-var filesUsingMessageKeys = []string{"../*.go", "../page/*", "../site/*.go", "../site/page/*", "../../cli/*.go", "../../../framework/spec/requirement.go", "../../catalogue/provenance/*.go", "result.go", "../../../fixtures/behaviors.yaml"}
+var filesUsingMessageKeys = []string{"../*.go", "../page/*", "../site/*.go", "../site/page/*", "../../cli/*.go", "../../../framework/spec/requirement.go", "../../catalogue/provenance/*.go", "../../result/search/*.go", "result.go", "../../../fixtures/behaviors.yaml"}
 
 func TestEveryWordIsUsed(t *testing.T) {
 	var all strings.Builder
@@ -116,11 +116,8 @@ func TestEveryWordIsUsed(t *testing.T) {
 			if section == Verdicts { // the code refers to verdicts by their English text
 				names = append(names, `"`+text+`"`)
 			}
-			if basis, ok := strings.CutPrefix(key, "basis-"); ok {
-				names = append(names, `"`+basis+`"`)
-			}
-			if behavior, ok := strings.CutPrefix(key, "about-"); ok {
-				names = append(names, `"`+behavior+`"`)
+			for _, prefix := range []string{"basis-", "about-", "search-"} {
+				names = append(names, `"`+strings.TrimPrefix(key, prefix)+`"`)
 			}
 			if strings.HasPrefix(key, "bug-") { // TestEveryBugClassHasItsWord covers these keys
 				continue

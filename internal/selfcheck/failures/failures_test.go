@@ -98,7 +98,7 @@ func (x *faultRun) output() (failures, all string) {
 	}
 	r := report.Build(x.run, x.results)
 	r.WriteReasons(&live, report.Palette{})
-	r.WriteFailuresOf(&entries, report.Palette{}, "conformance-report", func(ids []string) string { return "conformance run --focus " + strings.Join(ids, ",") })
+	r.WriteFailuresOf(&entries, report.Palette{}, "conformance-report", func(selection []string) string { return "conformance run " + strings.Join(selection, " ") })
 	r.WriteSummary(&summary, report.Palette{})
 	return entries.String(), live.String() + entries.String() + summary.String()
 }
