@@ -130,7 +130,7 @@ func OwnNodes(n int) Option { return func(d *Declaration) { d.DeclaredNodes = n 
 // others can use, and would delay the end of the run. It doubles defaultTrafficTimeout.
 func Long() Option { return func(d *Declaration) { d.Long = true } }
 
-// Timeout replaces defaultTimeout.
+// Timeout replaces the default time limit of one minute, or three for a check that sends traffic.
 func Timeout(t time.Duration) Option { return func(d *Declaration) { d.Timeout = t } }
 
 // It declares a check of a requirement. text is its title, a complete statement that is unique for the requirement. args are

@@ -85,7 +85,7 @@ func (m subjectMatcher) FailureMessage(actual any) string {
 	return m.GomegaMatcher.FailureMessage(actual)
 }
 
-// assertAbout records a result for requirement id alone, and the check continues. failure is "" if id is met; otherwise s describes what failed.
+// AssertAbout records a result for requirement id alone, and the check continues. failure is "" if id is met; otherwise s describes what failed.
 func (s *Subject) AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	switch {

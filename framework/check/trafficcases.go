@@ -27,12 +27,12 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 	if !slices.ContainsFunc(all, func(c verdict.Case) bool { return !c.Met }) {
 		return all
 	}
-	var failed []Case
-	var wrong [][]candidate.Outcome
+	failed := 0
 	for i := range all {
 		if !all[i].Met {
-			all[i].Facts, failed, wrong = n.trafficFacts(&cases[i], outcomes[i]), append(failed, cases[i]), append(wrong, outcomes[i])
-		} else if i-len(failed) < maxKeptCases {
+			all[i].Facts = n.trafficFacts(&cases[i], outcomes[i])
+			failed++
+		} else if i-failed < maxKeptCases {
 			all[i].Facts = n.trafficFacts(&cases[i], nil)
 		}
 	}

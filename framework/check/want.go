@@ -134,7 +134,7 @@ func AlwaysBySame(pods ...candidate.Pod) Want {
 	})
 }
 
-// connectionRefused expects every request to be rejected with a TCP reset or an ICMP error. A timeout does not meet it,
+// ConnectionRefused expects every request to be rejected with a TCP reset or an ICMP error. A timeout does not meet it,
 // and neither does a network that has no route to the address.
 func ConnectionRefused() Want {
 	return Want{Text: "refused", Shots: 2, Silent: true, connectionRefused: true, Met: func(os []candidate.Outcome) bool {
@@ -244,7 +244,7 @@ func AllOf(wants ...Want) Want {
 	return all
 }
 
-// NoEndpoints returns the expectation for a Service without usable endpoints: connectionRefused if the implementation
+// NoEndpoints returns the expectation for a Service without usable endpoints: ConnectionRefused if the implementation
 // declares "reject", Dropped if it declares "drop", and otherwise Unanswered.
 func (n *Network) NoEndpoints(declared string) Want {
 	switch declared {

@@ -16,7 +16,7 @@ func (c *Catalogue) References(r *Requirement) (all []provenance.Reference) {
 			continue
 		}
 		d := c.Documents[i]
-		all = append(all, provenance.Reference{d, section, d.SectionURL(section)})
+		all = append(all, provenance.Reference{Document: d, Section: section, URL: d.SectionURL(section)})
 	}
 	return all
 }

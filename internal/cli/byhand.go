@@ -11,12 +11,12 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/buildversion"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
-	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 // maxShownRequests limits the requests printed for a check, because filling a Service CIDR takes thousands of similar ones.

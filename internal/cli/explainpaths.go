@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/buildversion"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
-	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 // explainOmittedPaths prints the traffic paths that the checks of requirement id cannot test on a cluster with two nodes and no

@@ -150,7 +150,8 @@ func TestPruneRemovesWhatRanAgainAndPassed(t *testing.T) {
 			t.Errorf("%s: without the flag, the notes are %q\n%s", name, notes, kept)
 		}
 	}
-	line := strings.Count(file[:strings.Index(file, "- requirement: "+string(localDropsID))], "\n") + 1
+	before, _, _ := strings.Cut(file, "- requirement: "+string(localDropsID))
+	line := strings.Count(before, "\n") + 1
 	job := Build(Run{Selection: &Selection{Expectations: "f"}, Expectations: parseUserExpectations(t, file)}, []result.Result{passedA, passedB, other})
 	if want := fmt.Sprintf("f:%d: %s did not occur", line, localDropsID); job.ExitCode() != 0 || !strings.Contains(fmt.Sprint(job.ExpectationNotes), want) {
 		t.Errorf("the job exits %d, and its notes lack %q: %q", job.ExitCode(), want, job.ExpectationNotes)
@@ -222,7 +223,7 @@ func TestAnOldEntryAcceptsNothingUntilItIsConverted(t *testing.T) {
 	if again, _ := mustUpdateBaseline(t, job, text); job.ExitCode() != 0 || job.EntriesToConvert != nil || again != text || strings.Count(text, "reason:") != 3 {
 		t.Errorf("the job exits %d under\n%s\nand a second update gives\n%s", job.ExitCode(), text, again)
 	}
-	later := append(results, resultWithFailedCases(spec.ProxyHairpin, "d", bug.Facts{From: "pod", To: "clusterIP", Observed: bug.WrongPort}))
+	later := append(slices.Clone(results), resultWithFailedCases(spec.ProxyHairpin, "d", bug.Facts{From: "pod", To: "clusterIP", Observed: bug.WrongPort}))
 	if text, _ = mustUpdateBaseline(t, reportOf(later...), text); strings.Count(text, "reason:") != 3 || exitCodeWith(t, text, later...) != 0 {
 		t.Errorf("a later failure did not get its old reason:\n%s", text)
 	}

@@ -30,6 +30,7 @@ func (s *Setup) Inapplicable(what *candidate.Description, d *Declaration) (_ ver
 	return verdict.Unclaimed, s.Unclaimed(first.ID)
 }
 
+// CanTest reports whether the requirements are claimed, and the implementation has the version and capabilities that they need.
 func (s *Setup) CanTest(ids ...spec.ID) bool {
 	what := s.Candidate.Describe()
 	proxy := what
@@ -96,13 +97,18 @@ func (s *Setup) MissingCapabilityOutcome(what *candidate.Description, d *Declara
 	return result.Outcome{State: verdict.LeftOut, Evidence: cmp.Or(OmissionByCapability[n].Reason, reason), TestedBy: cmp.Or(OmissionByCapability[n].TestedBy, result.RemedyByCapability[n])}, n
 }
 
-const VersionUnknown, ByKnownVersion = "it depends on the Kubernetes version, which is unknown", "an API server that reports its version"
+// The reason and the remedy for a check that is left out because the cluster does not report its version.
+const (
+	VersionUnknown = "it depends on the Kubernetes version, which is unknown"
+	ByKnownVersion = "an API server that reports its version"
+)
 
 // needsUnknownVersion reports whether the check applies only to some Kubernetes versions, and the cluster's version is unknown.
 func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
 	return slices.ContainsFunc(d.Versions, func(v string) bool { return v != "" }) && kubeversion.Unreadable(what.Version)
 }
 
+// HasVersion reports whether the implementation is known to meet a version constraint. Every implementation meets the empty one.
 func HasVersion(what *candidate.Description, constraint string) bool {
 	admits, err := kubeversion.ParseConstraint(constraint)
 	return constraint == "" || err == nil && !kubeversion.Unreadable(what.Version) && admits(what.Version)
@@ -120,6 +126,7 @@ var (
 	NoSecondNodeOmission     = result.Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: result.RemedyByCapability[spec.TwoNodes]}
 )
 
+// OmissionByCapability names the traffic that is left out where a capability is missing.
 var OmissionByCapability = map[spec.Capability]result.Omission{
 	spec.TwoNodes: NoSecondNodeOmission, spec.ThreeNodes: NoThirdNodeOmission, spec.ExternalClient: NoExternalClientOmission, spec.RoutedClient: NoRoutedClientOmission,
 }

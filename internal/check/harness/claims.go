@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
+// Claim returns the profiles and features that the implementation claims.
 func (s *Setup) Claim() *verdict.Claim {
 	return &verdict.Claim{Profiles: placeholderIfEmpty(s.Profiles), Features: placeholderIfEmpty(s.Features), Unserved: s.Unserved}
 }

@@ -69,10 +69,13 @@ func Guarded(what *candidate.Description) bool {
 // ByDisposable is the advice on how to run a check that could affect other workloads.
 const ByDisposable = "--allow-disruptive, or --disposable for a test cluster"
 
+// ProvisionsLoadBalancerReason says why a check that needs a load balancer is left out on a cluster in use.
 const ProvisionsLoadBalancerReason = "it provisions a load balancer, which may cost money and affect other workloads"
 
+// WithheldBecause words the reason for leaving out a disruptive check.
 func WithheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
+// BlockedAsUnsafeOutcome is the outcome of a check whose request was not sent, because it could harm a cluster in use.
 func BlockedAsUnsafeOutcome(reason string) result.Outcome {
 	if reason == hazard.LoadBalancer {
 		return result.Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: ProvisionsLoadBalancerReason, TestedBy: result.ByDisruptive}

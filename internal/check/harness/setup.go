@@ -99,8 +99,9 @@ type Memory struct {
 func Learned() *Memory { return Active.learned }
 
 var (
-	// inTurn are the runs of this process, one after another. setup is that of the one whose checks run, or are being declared.
+	// inTurn are the runs of this process, one after another.
 	inTurn = make([]Setup, 1)
+	// Active is the run whose checks are running, or are being declared.
 	Active = Setup{}
 )
 
@@ -123,6 +124,7 @@ func EndingWithRun(node context.Context) (ctx context.Context, end func()) {
 	}
 }
 
+// OnVirtualClock reports whether the implementation is simulated, so that waiting takes no real time.
 func OnVirtualClock() bool {
 	if Active.Candidate == nil {
 		return false

@@ -75,6 +75,7 @@ const (
 // maxResponse is the size of the largest response that a journal holds on to, apart from the OpenAPI document.
 const maxResponse = 256 << 10
 
+// Add appends an entry, unless the journal has ended.
 func (j *Journal) Add(e Entry) *Entry {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -143,6 +144,7 @@ func (j *Journal) BeginAttempt(previous int, within time.Duration) int {
 	return j.serial
 }
 
+// EndAttempt ends what BeginAttempt began.
 func (j *Journal) EndAttempt() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -172,10 +174,12 @@ func (e *Entry) writes() bool {
 	return e.Method != "" && (&transcript.Request{Method: e.Method, Target: e.Target}).Writes()
 }
 
+// Watches reports whether the request opens a watch.
 func (e *Entry) Watches() bool {
 	return strings.Contains(e.Target, "watch=") || strings.Contains(e.Target, "/watch/")
 }
 
+// Sent notes that a request is in flight, and marks those that overlap as concurrent.
 func (j *Journal) Sent(e *Entry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -185,6 +189,7 @@ func (j *Journal) Sent(e *Entry) {
 	j.inFlight = append(j.inFlight, e)
 }
 
+// Answered stores the response to a request that is in flight.
 func (j *Journal) Answered(e *Entry, response *http.Response, body []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

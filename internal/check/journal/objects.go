@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
+// PodAction is something that a check did to a pod.
 type PodAction struct {
 	Action transcript.Action
 	Pod    candidate.Pod

@@ -26,6 +26,7 @@ type stepReporter struct {
 	lastEvent result.Event
 }
 
+// StepReports is the reporter of this process.
 var StepReports stepReporter
 
 // Follow is called with each start and result event, to track which check is running.

@@ -28,7 +28,7 @@ import (
 // be hidden from the check. A key is foreign if the check never sent it, and it either appeared after the Service was created
 // or is known to come from admission control. Changes to spec and status are never hidden.
 type ForeignMetadata struct {
-	Mu                 sync.Mutex
+	mu                 sync.Mutex
 	sentBodies         [][]byte // the check's request bodies that contain labels, annotations or finalizers
 	ownsNamespace      func(namespace string) bool
 	foreignKeys        map[string]bool // the label keys, annotation keys and finalizers that other writers added
@@ -44,6 +44,7 @@ type ForeignMetadata struct {
 	StuckDeletionMessage atomic.Pointer[string]
 }
 
+// NewForeignMetadata starts with the keys that admission control is known to add.
 func NewForeignMetadata(a *environment.Admission, ownsNamespace func(namespace string) bool) *ForeignMetadata {
 	f := &ForeignMetadata{
 		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, isAddedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{testobjects.BalancerCleanup: true},
@@ -78,8 +79,8 @@ var mayContainMetadataPattern = regexp.MustCompile(`labels|annotations|finalizer
 
 func (f *ForeignMetadata) noteSentBody(body []byte) {
 	if mayContainMetadataPattern.Match(body) {
-		f.Mu.Lock()
-		defer f.Mu.Unlock()
+		f.mu.Lock()
+		defer f.mu.Unlock()
 		f.sentBodies = append(f.sentBodies, bytes.ReplaceAll(body, []byte("~1"), []byte("/"))) // a JSON patch writes "/" in a key as "~1"
 	}
 }
@@ -91,20 +92,21 @@ func (f *ForeignMetadata) isKeySetByCheck(key string) bool {
 
 // ownsFinalizer reports whether a check added the finalizer: either this suite defines the finalizer, or a check from another Go module has sent it.
 func (f *ForeignMetadata) ownsFinalizer(name string) bool {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	return testobjects.OwnFinalizer(name) || f.isKeySetByCheck(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
 }
 
 func (f *ForeignMetadata) hasForeignKeys() bool {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	return len(f.foreignKeys) > 0
 }
 
+// DescribeOtherWriters says which keys other controllers added to Services after their creation, or returns "".
 func (f *ForeignMetadata) DescribeOtherWriters() string {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.isAddedAfterCreate)), func(key string) bool { return !f.isAddedAfterCreate[key] })
 	if len(added) == 0 {
 		return ""
@@ -145,8 +147,8 @@ func (f *ForeignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 	if json.Unmarshal(object, &s) != nil || s.Spec == nil || !f.ownsNamespace(s.Metadata.Namespace) {
 		return nil
 	}
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	m := &s.Metadata
 	isForeign := func(key string) bool { return f.isForeign(&s, key) }
 	var svcSpec corev1.ServiceSpec
@@ -202,6 +204,7 @@ func (f *ForeignMetadata) shownVersion(s *serviceState, stored bool) string {
 	return v.shownVersion
 }
 
+// MustJSON marshals a value that cannot fail to marshal.
 func MustJSON(value any) []byte {
 	text, _ := json.Marshal(value) // the value was decoded from JSON, so it can be encoded
 	return text
@@ -330,8 +333,8 @@ func (s *serviceState) allocatedIPsAndPorts() []string {
 }
 
 func (f *ForeignMetadata) noteReleased(s *serviceState) {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for _, value := range s.allocatedIPsAndPorts() {
 		f.releaseTimes[value] = time.Now()
 	}
@@ -340,8 +343,8 @@ func (f *ForeignMetadata) noteReleased(s *serviceState) {
 // isReleasePending reports whether a rejection may be due to an address or port of a Service that was just deleted. kube-apiserver releases these only
 // after the Service is gone, in the request that removes the last finalizer. "Range is full" counts only if the check may exhaust the range (MayFill).
 func (f *ForeignMetadata) isReleasePending(request, rejection []byte) bool {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	maps.DeleteFunc(f.releaseTimes, func(_ string, at time.Time) bool { return time.Since(at) > maxReleaseDelay })
 	full, taken := f.MayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
 	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
@@ -368,6 +371,7 @@ func (f *ForeignMetadata) noteHealthCheckPort(m *metav1.ObjectMeta, s *corev1.Se
 	}
 }
 
+// ContainsWord reports whether text has the word, and not as a part of a longer one.
 func ContainsWord(text []byte, word string) bool {
 	for rest := text; ; {
 		i := bytes.Index(rest, []byte(word))
@@ -386,8 +390,8 @@ func isLetter(b byte) bool { return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z'
 
 // RemovedHealthCheckPorts returns the last health check node port of each Service in the namespace from which an update has removed it.
 func (f *ForeignMetadata) RemovedHealthCheckPorts(namespace string) map[string]int32 {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	ports := map[string]int32{}
 	for name, state := range f.HealthCheckPorts {
 		if name.Namespace == namespace && state.PortRemoved {

@@ -30,6 +30,7 @@ type Labeling struct {
 
 var namespacedPathPattern = regexp.MustCompile(`/namespaces/[^/]+/[^/]`)
 
+// RoundTrip implements http.RoundTripper.
 func (l Labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 	if AnswersOfBackend(request.URL.Path) {
 		return l.Next.RoundTrip(request)

@@ -47,6 +47,7 @@ const (
 	maxFinalizerDelay = time.Minute
 )
 
+// RoundTrip implements http.RoundTripper.
 func (w OtherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	path := ServicePath.FindStringSubmatch(request.URL.Path)
 	// Once another controller's finalizer has blocked a deletion, the cleanup must see the Services as they are, with nothing hidden.

@@ -97,4 +97,5 @@ func (b *BufferedBody) Read(p []byte) (int, error) {
 // Close implements io.Closer.
 func (*BufferedBody) Close() error { return nil }
 
+// RetryPause is the first pause before a request is repeated.
 const RetryPause = 200 * time.Millisecond

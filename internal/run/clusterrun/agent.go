@@ -12,11 +12,11 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/service-conformance/conformance/internal/catalogue/buildversion"
 	"github.com/service-conformance/conformance/internal/tier/agent/binary"
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
-	"github.com/service-conformance/conformance/internal/util/buildversion"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )

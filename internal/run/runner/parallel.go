@@ -15,7 +15,7 @@ import (
 	"github.com/onsi/ginkgo/v2/ginkgo/command"
 	ginkgorun "github.com/onsi/ginkgo/v2/ginkgo/run"
 
-	"github.com/service-conformance/conformance/internal/run/runner/remote"
+	"github.com/service-conformance/conformance/internal/contract/remote"
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/service-conformance/conformance/internal/contract/remote"
 	"github.com/service-conformance/conformance/internal/result/verdict"
-	"github.com/service-conformance/conformance/internal/run/runner/remote"
 )
 
 // triggers collects the input conditions that any worker has found to cause a failure. Checks use them to minimize failing cases faster.

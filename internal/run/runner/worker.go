@@ -11,8 +11,8 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/contract/remote"
 	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/run/runner/remote"
 )
 
 // workerVariable tells a process that it is a worker, and where its candidate is.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/buildversion"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/absent"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
-	"github.com/service-conformance/conformance/internal/util/buildversion"
 )
 
 // seed is the random seed of every job. It is fixed so that scorecards are reproducible.

@@ -34,7 +34,7 @@ func TestTheProxyModeIsReadWhereThePodReadsIt(t *testing.T) {
 		}}
 		p.Spec.Volumes[0].ConfigMap = &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "kube-proxy-config"}}
 		got, err := c.kubeProxyConfiguration(t.Context(), p)
-		if err != nil || cmp.Or(got, &kubeproxy.KubeProxyConfiguration{Mode: "not readable"}).Mode != want {
+		if err != nil || cmp.Or(got, &kubeproxy.Configuration{Mode: "not readable"}).Mode != want {
 			t.Errorf("%s: %+v, %v; want %s", command, got, err, want)
 		}
 	}

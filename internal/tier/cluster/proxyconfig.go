@@ -17,7 +17,7 @@ import (
 
 // kubeProxyConfiguration returns the configuration that a kube-proxy pod runs with, or nil if it cannot be read.
 // It follows the pod's --config flag to a ConfigMap: kubeadm and EKS, for example, use different names and keys.
-func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*kubeproxy.KubeProxyConfiguration, error) {
+func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*kubeproxy.Configuration, error) {
 	name, key := "kube-proxy", "config.conf" // kubeadm's names, for a pod without flags
 	for _, container := range p.Spec.Containers {
 		if container.Name != "kube-proxy" && len(p.Spec.Containers) > 1 {
@@ -54,8 +54,8 @@ func flagValue(line, name string) string {
 
 var masqueradeAllFlagPattern = regexp.MustCompile(`(^|\s)--masquerade-all(=true)?(\s|$)`)
 
-func configurationFromFlags(line string) *kubeproxy.KubeProxyConfiguration {
-	p := &kubeproxy.KubeProxyConfiguration{
+func configurationFromFlags(line string) *kubeproxy.Configuration {
+	p := &kubeproxy.Configuration{
 		Mode: flagValue(line, "proxy-mode"), MetricsBindAddress: flagValue(line, "metrics-bind-address"), HealthzBindAddress: flagValue(line, "healthz-bind-address"),
 	}
 	if addresses := flagValue(line, "nodeport-addresses"); addresses != "" {

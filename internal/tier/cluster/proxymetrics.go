@@ -12,7 +12,7 @@ var defaultMetricsAddress = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0
 
 // metricsOnIPv6 reports whether kube-proxy serves its metrics on ::1, not 127.0.0.1. That is the default with an IPv6 bindAddress, which kubeadm
 // sets on IPv6-only and IPv6-first clusters (getDefaultAddresses in pkg/proxy/apis/config/v1alpha1/defaults.go).
-func metricsOnIPv6(c *kubeproxy.KubeProxyConfiguration) bool {
+func metricsOnIPv6(c *kubeproxy.Configuration) bool {
 	if c.MetricsBindAddress == "" {
 		bind, err := netip.ParseAddr(c.BindAddress)
 		return err == nil && bind.Is6()

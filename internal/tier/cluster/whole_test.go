@@ -204,31 +204,31 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 
 func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 	no := false
-	var local, elsewhere, chosen, primary, everywhere kubeproxy.KubeProxyConfiguration
+	var local, elsewhere, chosen, primary, everywhere kubeproxy.Configuration
 	local.IPTables.LocalhostNodePorts = &no
 	elsewhere.HealthzBindAddress = "127.0.0.1:1234"
 	chosen.NodePortAddresses = []string{"10.0.0.0/8"}
 	primary.NodePortAddresses = []string{"primary"}
 	everywhere.NodePortAddresses = []string{"0.0.0.0/0", "::/0"}
 	for name, c := range map[string]struct {
-		configuration kubeproxy.KubeProxyConfiguration
+		configuration kubeproxy.Configuration
 		mode          string
 		declared      spec.Declarable
 		want          string
 	}{
-		"the timeout of affinity":       {kubeproxy.KubeProxyConfiguration{}, environment.IPTables, spec.AffinityTimeout, "settable"},
-		"loopback by default":           {kubeproxy.KubeProxyConfiguration{}, environment.IPTables, spec.NodePortLoopback, "served"},
-		"loopback in nftables mode":     {kubeproxy.KubeProxyConfiguration{}, environment.NFTables, spec.NodePortLoopback, "not-served"},
+		"the timeout of affinity":       {kubeproxy.Configuration{}, environment.IPTables, spec.AffinityTimeout, "settable"},
+		"loopback by default":           {kubeproxy.Configuration{}, environment.IPTables, spec.NodePortLoopback, "served"},
+		"loopback in nftables mode":     {kubeproxy.Configuration{}, environment.NFTables, spec.NodePortLoopback, "not-served"},
 		"loopback switched off":         {local, environment.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback beside chosen ones":   {chosen, environment.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback beside the primary":   {primary, environment.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback among all addresses":  {everywhere, environment.IPTables, spec.NodePortLoopback, "served"},
-		"loopback by the keyword all":   {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"all"}}, environment.IPTables, spec.NodePortLoopback, "served"},
-		"loopback in a mixed list":      {kubeproxy.KubeProxyConfiguration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, environment.IPTables, spec.NodePortLoopback, "served"},
+		"loopback by the keyword all":   {kubeproxy.Configuration{NodePortAddresses: []string{"all"}}, environment.IPTables, spec.NodePortLoopback, "served"},
+		"loopback in a mixed list":      {kubeproxy.Configuration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, environment.IPTables, spec.NodePortLoopback, "served"},
 		"loopback and nftables mode":    {chosen, environment.NFTables, spec.NodePortLoopback, "not-served"},
-		"health on its port":            {kubeproxy.KubeProxyConfiguration{HealthzBindAddress: "0.0.0.0:10256"}, environment.IPTables, spec.ProxyHealth, "port-10256"},
+		"health on its port":            {kubeproxy.Configuration{HealthzBindAddress: "0.0.0.0:10256"}, environment.IPTables, spec.ProxyHealth, "port-10256"},
 		"health of nobody knows where":  {elsewhere, environment.IPTables, spec.ProxyHealth, ""},
-		"local policy without endpoint": {kubeproxy.KubeProxyConfiguration{}, environment.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
+		"local policy without endpoint": {kubeproxy.Configuration{}, environment.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
 	} {
 		if got := c.configuration.Declarations(c.mode)[c.declared]; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

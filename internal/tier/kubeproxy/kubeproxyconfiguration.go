@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
-// KubeProxyConfiguration holds the fields of kube-proxy's configuration (kubeproxy.config.k8s.io/v1alpha1) that matter to checks.
-type KubeProxyConfiguration struct {
+// Configuration holds the fields of kube-proxy's configuration (kubeproxy.config.k8s.io/v1alpha1) that matter to checks.
+type Configuration struct {
 	Mode               string   `json:"mode"`
 	BindAddress        string   `json:"bindAddress"`
 	MetricsBindAddress string   `json:"metricsBindAddress"`
@@ -36,8 +36,8 @@ type KubeProxyConfiguration struct {
 }
 
 // ParseConfiguration parses a kube-proxy configuration file. It ignores fields that the struct lacks.
-func ParseConfiguration(text string) (*KubeProxyConfiguration, error) {
-	var p KubeProxyConfiguration
+func ParseConfiguration(text string) (*Configuration, error) {
+	var p Configuration
 	if err := cmp.Or(yaml.Unmarshal([]byte(text), &p), yaml.Unmarshal([]byte(text), &p.Traffic)); err != nil {
 		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
@@ -45,7 +45,7 @@ func ParseConfiguration(text string) (*KubeProxyConfiguration, error) {
 }
 
 // ModeOf returns the mode in which the given version of kube-proxy runs with this configuration. The default changes in 1.40 (KEP-5343).
-func (p *KubeProxyConfiguration) ModeOf(version string) string {
+func (p *Configuration) ModeOf(version string) string {
 	if v, err := kubeversion.Parse(version); err == nil && v.Minor >= 40 {
 		return cmp.Or(p.Mode, environment.NFTables)
 	}
@@ -57,7 +57,7 @@ var reservedFieldFlags = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }
 
-// ParseChanges parses a partial KubeProxyConfiguration that overrides the test environment's. It rejects the fields that the
+// ParseChanges parses a partial Configuration that overrides the test environment's. It rejects the fields that the
 // environment must set itself, and leaves the validation of all others to kube-proxy.
 func ParseChanges(text string) (map[string]any, error) {
 	var changes map[string]any
@@ -86,13 +86,13 @@ func ParseChanges(text string) (map[string]any, error) {
 var defaultHealthzAddresses = map[string]bool{"": true, "0.0.0.0:10256": true, "[::]:10256": true, ":10256": true}
 
 // Declarations calls DeclarationsOf without a kube-proxy version, for when the version is unknown.
-func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]string {
+func (p *Configuration) Declarations(mode string) map[spec.Declarable]string {
 	return p.DeclarationsOf(mode, "")
 }
 
 // DeclarationsOf returns the Declarations of the given proxy mode, adjusted to this configuration and kube-proxy version. It omits a
 // declaration whose value cannot be derived from the configuration and the version.
-func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.Declarable]string {
+func (p *Configuration) DeclarationsOf(mode, version string) map[spec.Declarable]string {
 	d := maps.Clone(Declarations(mode))
 	if !defaultHealthzAddresses[p.HealthzBindAddress] {
 		delete(d, spec.ProxyHealth)
@@ -116,14 +116,14 @@ func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.D
 
 // listsLoopbackExplicitly reports whether nodePortAddresses has a range other than 0.0.0.0/0 that includes 127.0.0.1. Only then can nftables mode serve node
 // ports on loopback (ContainsExplicitLoopback in pkg/proxy/util/nodeport_addresses.go, v1.38.0-rc.0).
-func (p *KubeProxyConfiguration) listsLoopbackExplicitly() bool {
+func (p *Configuration) listsLoopbackExplicitly() bool {
 	return slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
 		return cidr.Bits() > 0 && cidr.Contains(netip.AddrFrom4([4]byte{127, 0, 0, 1}))
 	})
 }
 
 // iptablesServesLoopback reports whether iptables mode serves node ports on loopback (pkg/proxy/iptables/proxier.go, v1.37.1, lines 223-227).
-func (p *KubeProxyConfiguration) iptablesServesLoopback() bool {
+func (p *Configuration) iptablesServesLoopback() bool {
 	return len(p.NodePortAddresses) == 0 || slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
 		return cidr.Addr().Is4() && (cidr.Bits() == 0 || cidr.Addr().IsLoopback())
 	})

@@ -30,7 +30,7 @@ func TestChangesOfKubeProxyAreThoseThatAUserMayMake(t *testing.T) {
 
 func TestTheDefaultModeDependsOnTheVersion(t *testing.T) {
 	for _, c := range [][3]string{{"", "v1.39.4", environment.IPTables}, {"", "", environment.IPTables}, {"", "v1.40.0-eksbuild.1", environment.NFTables}, {environment.IPTables, "v1.40.0", environment.IPTables}} {
-		if got := (&KubeProxyConfiguration{Mode: c[0]}).ModeOf(c[1]); got != c[2] {
+		if got := (&Configuration{Mode: c[0]}).ModeOf(c[1]); got != c[2] {
 			t.Errorf("mode %q in %q: %s, want %s", c[0], c[1], got, c[2])
 		}
 	}

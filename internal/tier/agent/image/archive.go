@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -54,16 +53,17 @@ func writeLayout(w io.Writer, tag name.Tag, images []v1.Image) error {
 		return err
 	}
 	archive := tar.NewWriter(w)
-	return errors.Join(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+	files := os.DirFS(dir)
+	return errors.Join(fs.WalkDir(files, ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		content, err := os.ReadFile(path)
+		content, err := fs.ReadFile(files, path)
 		if err != nil {
 			return err
 		}
 		// tar.Writer.AddFS would record times and owners, but the same images must give the same bytes.
-		header := &tar.Header{Name: filepath.ToSlash(path[len(dir)+1:]), Mode: 0o644, Size: int64(len(content)), ModTime: epoch, Format: tar.FormatUSTAR}
+		header := &tar.Header{Name: path, Mode: 0o644, Size: int64(len(content)), ModTime: epoch, Format: tar.FormatUSTAR}
 		if err := archive.WriteHeader(header); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/service-conformance/conformance/internal/run/runner/remote"
+	"github.com/service-conformance/conformance/internal/contract/remote"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )

@@ -9,12 +9,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// assertAbout passes requirement id if failure is "", and otherwise fails id with that message. The check continues. An id that cannot be tested is ignored.
-func assertAbout(id spec.ID, failure string) {
-	ginkgo.GinkgoHelper()
-	As("").AssertAbout(id, failure)
-}
-
 // NotStored asserts that a rejected create stored no Service. If one was stored, it records a failure, deletes the Service and returns.
 func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
