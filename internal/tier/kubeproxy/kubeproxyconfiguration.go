@@ -57,7 +57,7 @@ var reservedFieldFlags = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }
 
-// ParseChanges parses a partial Configuration that overrides the test environment's. It rejects the fields that the
+// ParseChanges parses a partial KubeProxyConfiguration that overrides the test environment's. It rejects the fields that the
 // environment must set itself, and leaves the validation of all others to kube-proxy.
 func ParseChanges(text string) (map[string]any, error) {
 	var changes map[string]any

@@ -5,192 +5,173 @@ extends: built-in
 run: {seed: 1, slow: true, suite: proxy, feature: [DualStack, EndpointControllers, EndpointSlices, ExternalIPs, ExternalName, HeadlessService, HealthCheckNodePort, LoadBalancer, LoadBalancerSourceRanges, NodePort, ServiceDNS, ServiceEnvironment, ServicePorts, SessionAffinity, TerminatingEndpoints, TrafficDistribution, TrafficPolicy, UDP, VirtualIP], catalogue: 31}
 deviations:
 - requirement: proxy-nodeport-reachable
-  when: {endpointOnOtherNode: true, externalTrafficPolicy: Cluster, internalTrafficPolicy: Local}
-  from: [external, node]
-  to: nodePort
-  observed: no-answer
-  also:
-  - proxy-internal-local-from-cluster
-  - proxy-internal-policy-scope
-  - proxy-policies-independent
-  - proxy-service-recreated
-  - proxy-udp-forwarded
   reason: internalTrafficPolicy Local drops node port traffic to other nodes. See ../defects/proxy-internal-policy-scope.md.
+  failures:
+  - {check: proxy-affinity-client-ip-9, when: {internalTrafficPolicy: Local, sessionAffinity: ClientIP}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-affinity-client-ip-9, requirement: proxy-udp-forwarded, when: {dualStack: true, externalTrafficPolicy: Local, internalTrafficPolicy: Local, ports: several, protocol: UDP, sessionAffinity: ClientIP, type: NodePort, updated: true}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-affinity-timeout-5, when: {dualStack: true, internalTrafficPolicy: Local, ipFamily: IPv6, sessionAffinity: ClientIP, timeoutSeconds: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-11, requirement: proxy-udp-forwarded, when: {appProtocol: set, internalTrafficPolicy: Local, loadBalancerSourceRanges: set, protocol: UDP, targetPort: name, type: LoadBalancer}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-12, requirement: proxy-internal-local-from-cluster, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, loadBalancerSourceRanges: set, protocol: UDP, trafficDistribution: set, type: LoadBalancer}, from: [node, pod], to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-12, requirement: proxy-udp-forwarded, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, loadBalancerSourceRanges: set, protocol: UDP, trafficDistribution: set, type: LoadBalancer}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-14, requirement: proxy-udp-forwarded, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, protocol: UDP, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-15, when: {internalTrafficPolicy: Local, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-19, requirement: proxy-udp-forwarded, when: {appProtocol: set, externalIPs: set, internalTrafficPolicy: Local, protocol: UDP, sessionAffinity: ClientIP, type: NodePort, unreadyEndpoints: some}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-20, when: {dualStack: true, endpointsChanged: true, internalTrafficPolicy: Local, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: NodePort, unreadyEndpoints: some, updated: true}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-21, when: {dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, trafficDistribution: set, type: LoadBalancer}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-24, when: {appProtocol: set, internalTrafficPolicy: Local, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, unreadyEndpoints: some}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-28, when: {internalTrafficPolicy: Local, targetPort: name, type: NodePort, unreadyEndpoints: some}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-3, when: {dualStack: true, internalTrafficPolicy: Local, sessionAffinity: ClientIP, timeoutSeconds: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-5, requirement: proxy-internal-local-from-cluster, when: {dualStack: true, endpointSlices: several, hints: set, internalTrafficPolicy: Local, protocol: UDP, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: pod, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-8, requirement: proxy-udp-forwarded, when: {appProtocol: set, internalTrafficPolicy: Local, ipFamily: IPv6, protocol: UDP}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-9, requirement: proxy-udp-forwarded, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, protocol: UDP, trafficDistribution: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-external-local-node-endpoints-5, when: {internalTrafficPolicy: Local, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-gap-followed-6, when: {dualStack: true, internalTrafficPolicy: Local, ipFamily: IPv6, sessionAffinity: ClientIP, timeoutSeconds: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-internal-local-node-endpoints-4, when: {internalTrafficPolicy: Local}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-internal-local-node-endpoints-6, when: {internalTrafficPolicy: Local}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-internal-local-node-endpoints-6, requirement: proxy-service-recreated, when: {internalTrafficPolicy: Local, loadBalancerSourceRanges: set, recreated: true, type: LoadBalancer, unreadyEndpoints: some}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-internal-policy-scope-1, requirement: proxy-internal-policy-scope, when: {externalIPs: set, internalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-policies-independent-1, requirement: proxy-policies-independent, when: {internalTrafficPolicy: Local, ports: several, type: NodePort}, from: external, to: nodePort, observed: no-answer}
 - requirement: proxy-nodeport-reachable
-  when: {hostNetwork: true, ports: several, selector: set}
-  to: [loadBalancerIP, nodePort]
-  observed: no-answer
   reason: UDP from a node to an external address does not reach a hostNetwork endpoint.
+  failures:
+  - {check: proxy-every-way-2, requirement: proxy-external-ip-reachable, when: {externalIPs: set, hostNetwork: true, ports: several, protocol: UDP, type: LoadBalancer}, from: node, to: externalIP, observed: no-answer}
+  - {check: proxy-every-way-2, requirement: proxy-loadbalancer-from-cluster, when: {externalIPs: set, hostNetwork: true, ports: several, protocol: UDP, type: LoadBalancer}, from: node, to: loadBalancerIP, observed: no-answer}
+  - {check: proxy-every-way-2, when: {externalIPs: set, hostNetwork: true, ports: several, protocol: UDP, type: LoadBalancer}, from: node, to: nodePort, observed: no-answer}
 - requirement: proxy-nodeport-reachable
-  when: {dualStack: true, endpointOnOtherNode: true, externalIPs: unset, internalTrafficPolicy: Local}
-  to: nodePort
-  observed: no-answer
-  also: [proxy-internal-local-from-cluster, proxy-udp-forwarded]
-  reason: internalTrafficPolicy Local drops node port traffic to other nodes. See ../defects/proxy-internal-policy-scope.md.
-- requirement: proxy-nodeport-reachable
-  when: {appProtocol: unset, hints: set, nodeName: unset}
-  to: [loadBalancerIP, nodePort]
-  observed: no-answer
-  also: proxy-internal-local-from-cluster
   reason: External traffic to an endpoint without nodeName is dropped. See ../defects/proxy-nodeport-reachable.md.
+  failures:
+  - {check: proxy-affinity-timeout-8, when: {endpointsChanged: true, externalIPs: set, hints: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, updated: true}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-19, requirement: proxy-loadbalancer-address-shared, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, dualStack: true, hints: set, ipFamily: IPv6, loadBalancerSourceRanges: set, ports: several, trafficDistribution: set, type: LoadBalancer}, from: external, to: loadBalancerIP, observed: no-answer}
 - requirement: proxy-nodeport-reachable
-  when: {sessionAffinity: ClientIP}
-  to: [loadBalancerIP, nodePort]
-  observed: no-answer
-  also: [proxy-internal-policy-scope, proxy-udp-forwarded]
   reason: These cases have internalTrafficPolicy Local or an endpoint without nodeName. See ../defects/proxy-internal-policy-scope.md and ../defects/proxy-nodeport-reachable.md.
+  failures:
+  - {check: proxy-every-way-10, requirement: proxy-ready-unset-used, when: {appProtocol: set, dualStack: true, endpointSlices: several, externalIPs: set, hints: set, ipFamily: IPv6, protocol: UDP, sessionAffinity: ClientIP, trafficDistribution: set, type: NodePort}, from: external, to: [externalIP, nodePort], observed: no-answer}
+  - {check: proxy-every-way-13, requirement: proxy-ready-unset-used, when: {appProtocol: set, dualStack: true, endpointSlices: several, hints: set, internalTrafficPolicy: Local, protocol: UDP, sessionAffinity: ClientIP, trafficDistribution: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-16, requirement: proxy-ready-unset-used, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, dualStack: true, externalIPs: set, internalTrafficPolicy: Local, ipFamily: IPv6, loadBalancerSourceRanges: set, type: LoadBalancer}, from: [external, pod], to: [externalIP, loadBalancerIP], observed: no-answer}
+  - {check: proxy-every-way-7, requirement: proxy-ready-unset-used, when: {appProtocol: set, dualStack: true, endpointSlices: several, externalIPs: set, hints: set, internalTrafficPolicy: Local, protocol: UDP, recreated: true, sessionAffinity: ClientIP, trafficDistribution: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
 - requirement: proxy-internal-local-from-cluster
-  when: {afterFirstNode: true, internalTrafficPolicy: Local, nodePorts: set}
-  from: pod
-  to: [loadBalancerIP, nodePort]
-  observed: no-answer
   reason: internalTrafficPolicy Local also applies to in-cluster traffic to external addresses. See ../defects/proxy-external-local-from-cluster.md.
-- requirement: proxy-internal-local-from-cluster
-  when: {internalTrafficPolicy: Local, preferSameNode: false, servingEndpoints: several}
-  from: [node, pod]
-  to: nodePort
-  observed: no-answer
-  reason: internalTrafficPolicy Local also applies to in-cluster traffic to external addresses. See ../defects/proxy-external-local-from-cluster.md.
-- requirement: proxy-internal-local-from-cluster
-  when: {internalTrafficPolicy: Local, protocol: UDP}
-  from: [node, pod]
-  to: [loadBalancerIP, nodePort]
-  observed: unbalanced
-  also: proxy-hairpin-declared
-  reason: internalTrafficPolicy Local also applies to in-cluster traffic to external addresses. See ../defects/proxy-external-local-from-cluster.md.
-- requirement: proxy-internal-local-from-cluster
-  when: {internalTrafficPolicy: Local, type: NodePort, zoneHints: set}
-  to: [externalIP, loadBalancerIP, nodePort]
-  observed: unbalanced
-  also: proxy-hairpin-declared
-  reason: internalTrafficPolicy Local also applies to in-cluster traffic to external addresses. See ../defects/proxy-external-local-from-cluster.md.
-- requirement: proxy-internal-local-from-cluster
-  when: {dualStack: true, hints: set, internalTrafficPolicy: Local}
-  from: [node, pod]
-  to: [externalIP, loadBalancerIP, nodePort]
-  observed: unbalanced
-  also: proxy-hairpin-declared
-  reason: internalTrafficPolicy Local also applies to in-cluster traffic to external addresses. See ../defects/proxy-external-local-from-cluster.md.
+  failures:
+  - {check: proxy-every-way-11, when: {appProtocol: set, internalTrafficPolicy: Local, loadBalancerSourceRanges: set, protocol: UDP, targetPort: name, type: LoadBalancer}, from: pod, to: loadBalancerIP, observed: unbalanced}
+  - {check: proxy-every-way-14, when: {dualStack: true, internalTrafficPolicy: Local, trafficDistribution: set, unreadyEndpoints: some}, from: [node, pod], to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-17, requirement: proxy-hairpin-declared, when: {allocateLoadBalancerNodePorts: false, dualStack: true, hairpin: true, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, loadBalancerSourceRanges: set, ports: several, protocol: UDP, targetPort: name, trafficDistribution: set, type: LoadBalancer}, from: pod, to: loadBalancerIP, observed: unbalanced}
+  - {check: proxy-every-way-17, when: {allocateLoadBalancerNodePorts: false, dualStack: true, hints: set, internalTrafficPolicy: Local, loadBalancerSourceRanges: set, ports: several, protocol: UDP, targetPort: name, trafficDistribution: set, type: LoadBalancer}, from: node, to: loadBalancerIP, observed: unbalanced}
+  - {check: proxy-every-way-20, when: {dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: pod, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-22, when: {allocateLoadBalancerNodePorts: false, endpointSlices: several, hints: set, internalTrafficPolicy: Local, ports: several, trafficDistribution: set, type: LoadBalancer}, from: pod, to: loadBalancerIP, observed: no-answer}
+  - {check: proxy-every-way-5, when: {dualStack: true, endpointSlices: several, hints: set, internalTrafficPolicy: Local, protocol: UDP, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: pod, to: nodePort, observed: unbalanced}
+  - {check: proxy-every-way-8, requirement: proxy-hairpin-declared, when: {appProtocol: set, hairpin: true, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: pod, to: nodePort, observed: unbalanced}
+  - {check: proxy-every-way-8, when: {appProtocol: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, protocol: UDP, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: [node, pod], to: nodePort, observed: unbalanced}
+  - {check: proxy-every-way-9, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, terminatingEndpoints: some, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: pod, to: nodePort, observed: no-answer}
+  - {check: proxy-every-way-9, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, trafficDistribution: set, type: NodePort}, from: pod, to: nodePort, observed: unbalanced}
+  - {check: proxy-internal-local-from-cluster-1, when: {externalIPs: set, internalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: pod, to: [loadBalancerIP, nodePort], observed: no-answer}
 - requirement: proxy-loadbalancer-reachable
-  when: {ports: one, terminatingEndpoints: some, zoneHints: set}
-  from: external
-  to: loadBalancerIP
-  observed: no-answer
   reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
-- requirement: proxy-loadbalancer-reachable
-  when: {afterFirstNode: true, conditions: set, nodeName: unset}
-  from: external
-  to: loadBalancerIP
-  observed: no-answer
-  reason: External traffic to an endpoint without nodeName is dropped. See ../defects/proxy-nodeport-reachable.md.
+  failures:
+  - {check: proxy-affinity-client-ip-11, when: {externalIPs: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, type: LoadBalancer}, from: external, to: loadBalancerIP, observed: no-answer}
+  - {check: proxy-affinity-client-ip-11, requirement: proxy-loadbalancer-source-ranges-external-ips, when: {externalIPs: set, hints: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, trafficDistribution: set, type: LoadBalancer}, from: external, to: externalIP, observed: no-answer}
+  - {check: proxy-affinity-client-ip-11, requirement: proxy-nodeport-reachable, when: {externalIPs: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, type: LoadBalancer}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-affinity-client-ip-11, requirement: proxy-terminating-local-used, when: {endpointSlices: several, externalIPs: set, externalTrafficPolicy: Local, hints: set, internalTrafficPolicy: Local, ports: several, sessionAffinity: ClientIP, terminatingEndpoints: some, trafficDistribution: set}, to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: no-answer}
+  - {check: proxy-affinity-client-ip-11, requirement: proxy-udp-forwarded, when: {endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, loadBalancerSourceRanges: set, ports: several, protocol: UDP, recreated: true, sessionAffinity: ClientIP, terminatingEndpoints: some, trafficDistribution: set, type: LoadBalancer, updated: true}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-affinity-timeout-8, when: {endpointsChanged: true, externalIPs: set, hints: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, updated: true}, from: external, to: loadBalancerIP, observed: no-answer}
+  - {check: proxy-condition-unset-1, requirement: proxy-condition-unset, when: {ports: several, terminatingEndpoints: some}, from: pod, to: clusterIP, observed: no-answer}
+  - {check: proxy-every-way-22, requirement: proxy-terminating-cluster-used, when: {appProtocol: set, dualStack: true, endpointsChanged: true, sessionAffinity: ClientIP, terminatingEndpoints: some, trafficDistribution: set, type: NodePort, updated: true}, to: [clusterIP, nodePort], observed: no-answer}
+  - {check: proxy-every-way-4, requirement: proxy-condition-unset, when: {dualStack: true, sessionAffinity: ClientIP, terminatingEndpoints: some, timeoutSeconds: set}, from: [node, pod], to: clusterIP, observed: no-answer}
+  - {check: proxy-every-way-4, requirement: proxy-loadbalancer-source-ranges-external-ips, when: {appProtocol: set, dualStack: true, externalIPs: set, externalTrafficPolicy: Local, hostNetwork: true, loadBalancerSourceRanges: set, type: LoadBalancer}, from: external, to: externalIP, observed: no-answer}
+  - {check: proxy-every-way-6, requirement: proxy-condition-unset, when: {externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, terminatingEndpoints: some}, to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: no-answer}
+  - {check: proxy-external-local-node-endpoints-5, requirement: proxy-terminating-cluster-used, when: {allocateLoadBalancerNodePorts: false, externalIPs: set, externalTrafficPolicy: Local, terminatingEndpoints: some, type: LoadBalancer}, from: pod, to: [clusterIP, loadBalancerIP], observed: no-answer}
+  - {check: proxy-external-local-node-endpoints-5, requirement: proxy-terminating-local-used, when: {externalTrafficPolicy: Local, terminatingEndpoints: some}, from: [external, pod], to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: no-answer}
+  - {check: proxy-external-local-node-endpoints-7, requirement: proxy-terminating-local-used, when: {externalTrafficPolicy: Local, terminatingEndpoints: some}, from: external, to: [externalIP, loadBalancerIP, nodePort], observed: no-answer}
+  - {check: proxy-internal-local-node-endpoints-3, requirement: proxy-terminating-local-used, when: {dualStack: true, internalTrafficPolicy: Local, ports: several, terminatingEndpoints: some}, from: pod, to: clusterIP, observed: no-answer}
+  - {check: proxy-internal-local-node-endpoints-4, when: {hints: set, internalTrafficPolicy: Local, terminatingEndpoints: some, trafficDistribution: set, type: LoadBalancer}, from: external, to: loadBalancerIP, observed: no-answer}
+  - {check: proxy-internal-local-node-endpoints-4, requirement: proxy-terminating-local-used, when: {internalTrafficPolicy: Local, terminatingEndpoints: some}, to: [clusterIP, nodePort], observed: no-answer}
+  - {check: proxy-terminating-cluster-used-1, requirement: proxy-terminating-cluster-used, when: {ports: several, terminatingEndpoints: some, type: NodePort}, from: [external, pod], to: [clusterIP, nodePort], observed: no-answer}
+  - {check: proxy-terminating-cluster-used-3, requirement: proxy-terminating-cluster-used, when: {endpointsChanged: true, ports: several, terminatingEndpoints: some, type: NodePort}, from: [external, pod], to: [clusterIP, nodePort], observed: no-answer}
+  - {check: proxy-terminating-drains-1, requirement: proxy-terminating-drains, when: {endpointsChanged: true, externalTrafficPolicy: Local, ports: several, terminatingEndpoints: some, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-terminating-health-check-fails-1, requirement: proxy-terminating-drains, when: {endpointsChanged: true, externalTrafficPolicy: Local, ports: several, terminatingEndpoints: some, type: LoadBalancer}, from: external, to: [loadBalancerIP, nodePort], observed: no-answer}
+  - {check: proxy-terminating-local-used-1, requirement: proxy-terminating-local-used, when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, ports: several, terminatingEndpoints: some, type: NodePort}, from: [external, pod], to: [clusterIP, nodePort], observed: no-answer}
+  - {check: proxy-terminating-local-used-3, requirement: proxy-condition-unset, when: {dualStack: true, ports: several, terminatingEndpoints: some}, from: pod, to: clusterIP, observed: no-answer}
+  - {check: proxy-terminating-local-used-3, requirement: proxy-terminating-cluster-used, when: {dualStack: true, ports: several, terminatingEndpoints: some, type: LoadBalancer}, from: pod, to: [clusterIP, loadBalancerIP], observed: no-answer}
+  - {check: proxy-terminating-local-used-4, requirement: proxy-hairpin, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, hairpin: true, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, terminatingEndpoints: some, type: NodePort}, from: pod, to: clusterIP, observed: no-answer}
+  - {check: proxy-terminating-local-used-4, requirement: proxy-terminating-cluster-used, when: {dualStack: true, endpointsChanged: true, ports: several, terminatingEndpoints: some}, to: [clusterIP, loadBalancerIP, nodePort], observed: no-answer}
+  - {check: proxy-terminating-local-used-4, requirement: proxy-terminating-local-used, when: {dualStack: true, internalTrafficPolicy: Local, ports: several, terminatingEndpoints: some}, to: [clusterIP, nodePort], observed: no-answer}
+  - {check: proxy-topology-hints-used-6, requirement: proxy-terminating-cluster-used, when: {dualStack: true, hints: set, ports: several, terminatingEndpoints: some, trafficDistribution: set, unreadyEndpoints: some}, from: [node, pod], to: clusterIP, observed: no-answer}
+  - {check: proxy-topology-hints-used-6, requirement: proxy-terminating-local-used, when: {dualStack: true, hints: set, internalTrafficPolicy: Local, ports: several, terminatingEndpoints: some, trafficDistribution: set, unreadyEndpoints: some}, from: [node, pod], to: clusterIP, observed: no-answer}
 - requirement: proxy-affinity-client-ip
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: affinity-lost
   reason: A change to any Service ends some sessions. See ../defects/proxy-affinity-backend-added.md.
-  intermittent: true
-- requirement: proxy-affinity-client-ip
-  when: {sessionAffinity: ClientIP}
-  from: [external, pod]
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: answered-by-wrong-endpoint
-  reason: A change to any Service ends some sessions. See ../defects/proxy-affinity-backend-added.md.
+  failures:
+  - {check: proxy-affinity-backend-added-1, requirement: proxy-affinity-backend-added, when: {endpointsChanged: true, ports: several, sessionAffinity: ClientIP, type: NodePort}, from: external, to: nodePort, observed: answered-by-wrong-endpoint}
+  - {check: proxy-affinity-client-ip-11, when: {externalIPs: set, sessionAffinity: ClientIP, type: LoadBalancer, unreadyEndpoints: some}, from: external, to: nodePort, observed: affinity-lost, intermittent: true}
+  - {check: proxy-affinity-client-ip-11, when: {externalIPs: set, sessionAffinity: ClientIP, type: LoadBalancer}, from: [external, pod], to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: answered-by-wrong-endpoint}
+  - {check: proxy-affinity-client-ip-9, requirement: proxy-affinity-backend-added, when: {sessionAffinity: ClientIP, type: NodePort}, from: external, to: nodePort, observed: answered-by-wrong-endpoint}
+  - {check: proxy-affinity-client-ip-9, when: {sessionAffinity: ClientIP}, from: external, to: nodePort, observed: affinity-lost, intermittent: true}
+  - {check: proxy-affinity-client-ip-9, when: {sessionAffinity: ClientIP, updated: true}, from: external, to: [loadBalancerIP, nodePort], observed: answered-by-wrong-endpoint}
+  - {check: proxy-affinity-timeout-6, requirement: proxy-affinity-timeout, when: {sessionAffinity: ClientIP, timeoutSeconds: set}, to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: affinity-lost, intermittent: true}
+  - {check: proxy-affinity-timeout-7, requirement: proxy-affinity-timeout, when: {dualStack: true, sessionAffinity: ClientIP, timeoutSeconds: set}, to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: affinity-lost, intermittent: true}
+  - {check: proxy-affinity-timeout-7, requirement: proxy-affinity-timeout-default, when: {dualStack: true, externalIPs: set, protocol: UDP, sessionAffinity: ClientIP, type: LoadBalancer}, from: external, to: nodePort, observed: affinity-lost, intermittent: true}
+  - {check: proxy-affinity-timeout-8, requirement: proxy-affinity-timeout, when: {externalIPs: set, sessionAffinity: ClientIP, timeoutSeconds: set, type: LoadBalancer}, from: external, to: [loadBalancerIP, nodePort], observed: affinity-lost, intermittent: true}
+  - {check: proxy-every-way-10, requirement: proxy-ready-unset-used, when: {appProtocol: set, hints: set, ipFamily: IPv6, ports: several, trafficDistribution: set, type: LoadBalancer}, from: [external, pod], to: [loadBalancerIP, nodePort], observed: affinity-lost, intermittent: true}
+  - {check: proxy-topology-hints-used-5, requirement: proxy-topology-hints-incomplete, when: {hints: set, ports: several, trafficDistribution: set}, from: pod, to: clusterIP, observed: affinity-lost, intermittent: true}
 - requirement: proxy-external-local-node-endpoints
-  when: {endpointOnNode: true, externalTrafficPolicy: Local, hints: unset}
-  to: externalIP
-  observed: answered-by-remote-endpoint
   reason: externalTrafficPolicy Local does not apply to external IPs. See ../defects/proxy-external-local-node-endpoints.md.
+  failures:
+  - {check: proxy-endpoint-without-node-remote-2, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-13, when: {allocateLoadBalancerNodePorts: false, dualStack: true, externalIPs: set, externalTrafficPolicy: Local, ports: several, terminatingEndpoints: some, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-6, requirement: proxy-condition-unset, when: {endpointSlices: several, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, hostNetwork: true, internalTrafficPolicy: Local, ipFamily: IPv6, terminatingEndpoints: some, type: NodePort, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-8, requirement: proxy-external-local-from-cluster, when: {dualStack: true, externalTrafficPolicy: Local, internalTrafficPolicy: Local, localEndpoints: none, ports: several, type: LoadBalancer}, from: [node, pod], to: loadBalancerIP, observed: no-answer}
+  - {check: proxy-external-local-client-address-1, requirement: proxy-external-local-client-address, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-cluster-ip-type-1, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-drops-1, requirement: proxy-external-local-drops, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-from-cluster-1, requirement: proxy-external-local-from-cluster, when: {externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, localEndpoints: none, ports: several, type: LoadBalancer}, from: [node, pod], to: loadBalancerIP, observed: no-answer}
+  - {check: proxy-external-local-from-cluster-1, requirement: proxy-external-local-from-cluster, when: {externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: [node, pod], to: loadBalancerIP, observed: unbalanced}
+  - {check: proxy-external-local-from-cluster-1, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-1, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-2, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-3, requirement: proxy-external-local-drops, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, localEndpoints: none, ports: several, protocol: UDP, type: NodePort, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-3, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, hints: set, ports: several, trafficDistribution: set, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-5, requirement: proxy-external-local-drops, when: {externalIPs: set, externalTrafficPolicy: Local, localEndpoints: none, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-5, when: {externalIPs: set, externalTrafficPolicy: Local, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-6, when: {externalIPs: set, externalTrafficPolicy: Local, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-7, requirement: proxy-external-local-drops, when: {externalIPs: set, externalTrafficPolicy: Local, localEndpoints: none}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-7, when: {externalIPs: set, externalTrafficPolicy: Local}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-node-endpoints-7, requirement: proxy-service-recreated, when: {externalIPs: set, externalTrafficPolicy: Local, loadBalancerSourceRanges: set, ports: several, recreated: true, type: LoadBalancer, unreadyEndpoints: some}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-local-silent-1, requirement: proxy-external-local-silent, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-policy-scope-1, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-internal-local-node-endpoints-6, requirement: proxy-external-local-drops, when: {externalIPs: set, externalTrafficPolicy: Local, localEndpoints: none}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-slice-relabeled-1, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-slice-relabeled-1, requirement: proxy-slice-relabeled, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-terminating-drains-2, requirement: proxy-terminating-drains, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-terminating-local-used-3, requirement: proxy-external-local-drops, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, ipFamily: IPv6, localEndpoints: none, ports: several, protocol: UDP, terminatingEndpoints: some, type: NodePort, unreadyEndpoints: some}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-terminating-local-used-4, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, protocol: UDP, terminatingEndpoints: some, type: NodePort}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-traffic-distribution-local-first-2, when: {externalIPs: set, externalTrafficPolicy: Local, hints: set, ports: several, trafficDistribution: set, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-unready-endpoint-avoided-4, requirement: proxy-external-local-drops, when: {dualStack: true, externalIPs: set, externalTrafficPolicy: Local, ipFamily: IPv6, localEndpoints: none, ports: several, protocol: UDP, type: LoadBalancer, unreadyEndpoints: some}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
 - requirement: proxy-external-local-node-endpoints
-  when: {afterFirstNode: true, externalTrafficPolicy: Local, terminatingEndpoints: none}
-  to: externalIP
-  observed: answered-by-remote-endpoint
-  also: proxy-external-local-drops
-  reason: externalTrafficPolicy Local does not apply to external IPs. See ../defects/proxy-external-local-node-endpoints.md.
-- requirement: proxy-external-local-node-endpoints
-  when: {externalTrafficPolicy: Local, sharedPortNumber: true, unconnected: false}
-  to: externalIP
-  observed: answered-by-remote-endpoint
-  also: proxy-external-local-drops
-  reason: externalTrafficPolicy Local does not apply to external IPs. See ../defects/proxy-external-local-node-endpoints.md.
-- requirement: proxy-external-local-node-endpoints
-  when: {externalTrafficPolicy: Local, sessionAffinity: ClientIP}
-  to: [externalIP, loadBalancerIP, nodePort]
-  observed: answered-by-remote-endpoint
-  also: proxy-external-local-drops
   reason: The policy does not apply to external IPs, and a session overrides it on other addresses. See ../defects/proxy-internal-local-node-endpoints.md.
-- requirement: proxy-external-local-node-endpoints
-  when: {allocateLoadBalancerNodePortsChanged: true, appProtocol: set, externalTrafficPolicy: Local}
-  to: [externalIP, loadBalancerIP, nodePort]
-  observed: answered-by-remote-endpoint
-  also: proxy-external-local-drops
-  reason: The policy does not apply to external IPs, and a session overrides it on other addresses. See ../defects/proxy-internal-local-node-endpoints.md.
-- requirement: proxy-external-local-drops
-  when: {afterFirstAddress: true, externalTrafficPolicy: Local, localEndpoints: none, servingEndpoints: several}
-  to: externalIP
-  observed: answered-by-remote-endpoint
-  reason: externalTrafficPolicy Local does not apply to external IPs. See ../defects/proxy-external-local-node-endpoints.md.
-- requirement: proxy-external-local-drops
-  when:
-    externalTrafficPolicy: Local
-    localEndpoints: none
-    nodePorts: set
-    servingEndpoints: several
-    type: LoadBalancer
-  to: externalIP
-  observed: answered-by-remote-endpoint
-  reason: externalTrafficPolicy Local does not apply to external IPs. See ../defects/proxy-external-local-node-endpoints.md.
-- requirement: proxy-affinity-backend-added
-  when: {endpointAdded: true, sessionAffinity: ClientIP}
-  from: external
-  to: nodePort
-  observed: answered-by-wrong-endpoint
-  reason: A change to any Service ends some sessions. See ../defects/proxy-affinity-backend-added.md.
-- requirement: proxy-terminating-local-used
-  when: {connection: new, onlyTerminating: true}
-  from: [external, node]
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  also: [proxy-condition-unset, proxy-terminating-cluster-used, proxy-terminating-drains]
-  reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
-- requirement: proxy-terminating-local-used
-  when: {onlyTerminating: true, slicePorts: several}
-  to: [clusterIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  also: [proxy-condition-unset, proxy-hairpin, proxy-terminating-cluster-used]
-  reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
-- requirement: proxy-terminating-local-used
-  when: {dualStack: true, onlyTerminating: true}
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  also: [proxy-condition-unset, proxy-hairpin, proxy-terminating-cluster-used]
-  reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
-- requirement: proxy-terminating-local-used
-  when: {onlyTerminating: true, readinessChanged: true, servingEndpoints: several}
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  also: [proxy-condition-unset, proxy-terminating-cluster-used, proxy-terminating-drains]
-  reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
-- requirement: proxy-terminating-local-used
-  when: {onlyTerminating: true, type: LoadBalancer}
-  to: [clusterIP, externalIP, nodePort]
-  observed: no-answer
-  also: [proxy-condition-unset, proxy-terminating-cluster-used, proxy-terminating-drains]
-  reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
-- requirement: proxy-terminating-cluster-used
-  when: {allocateLoadBalancerNodePorts: false, localEndpoints: none, terminatingEndpoints: some}
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  reason: Terminating endpoints get no traffic. See ../defects/proxy-terminating-local-used.md.
+  failures:
+  - {check: proxy-affinity-client-ip-11, when: {externalIPs: set, externalTrafficPolicy: Local, sessionAffinity: ClientIP, type: LoadBalancer, updated: true}, from: external, to: [externalIP, loadBalancerIP, nodePort], observed: answered-by-remote-endpoint}
+  - {check: proxy-affinity-client-ip-9, when: {endpointsChanged: true, externalTrafficPolicy: Local, sessionAffinity: ClientIP, updated: true}, from: external, to: [externalIP, loadBalancerIP, nodePort], observed: answered-by-remote-endpoint}
+  - {check: proxy-affinity-timeout-5, requirement: proxy-external-ip-shared, when: {appProtocol: set, dualStack: true, externalIPs: set, externalTrafficPolicy: Local, loadBalancerSourceRanges: set, protocol: UDP, publishNotReadyAddresses: true, sessionAffinity: ClientIP, targetPort: name, timeoutSeconds: set, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-10, when: {appProtocol: set, dualStack: true, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, sessionAffinity: ClientIP, trafficDistribution: set, type: NodePort, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-20, when: {appProtocol: set, externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, ipFamily: IPv6, protocol: UDP, sessionAffinity: ClientIP, targetPort: name, timeoutSeconds: set, type: NodePort}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-21, requirement: proxy-external-ip-shared, when: {allocateLoadBalancerNodePorts: false, dualStack: true, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, loadBalancerSourceRanges: set, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-21, requirement: proxy-external-local-drops, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, externalIPs: set, externalTrafficPolicy: Local, localEndpoints: none, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-21, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, externalIPs: set, externalTrafficPolicy: Local, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-22, when: {appProtocol: set, externalIPs: set, externalTrafficPolicy: Local, hints: set, ipFamily: IPv6, ports: several, sessionAffinity: ClientIP, trafficDistribution: set, type: NodePort}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-23, requirement: proxy-condition-unset, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, localEndpoints: none, ports: several, sessionAffinity: ClientIP, type: LoadBalancer, unreadyEndpoints: some, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-23, requirement: proxy-external-ip-shared, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, internalTrafficPolicy: Local, ports: several, sessionAffinity: ClientIP, type: LoadBalancer, unreadyEndpoints: some, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-24, requirement: proxy-external-ip-shared, when: {externalIPs: set, externalTrafficPolicy: Local, localEndpoints: none, sessionAffinity: ClientIP, timeoutSeconds: set, type: NodePort}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-3, requirement: proxy-service-recreated, when: {appProtocol: set, dualStack: true, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, loadBalancerSourceRanges: set, protocol: UDP, publishNotReadyAddresses: true, recreated: true, sessionAffinity: ClientIP, targetPort: name, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-every-way-5, requirement: proxy-external-ip-shared, when: {appProtocol: set, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, hostNetwork: true, ipFamily: IPv6, loadBalancerSourceRanges: set, localEndpoints: none, protocol: UDP, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-external-ip-shared-1, requirement: proxy-external-ip-shared, when: {externalIPs: set, externalTrafficPolicy: Local, ports: several, type: NodePort}, from: external, to: externalIP, observed: answered-by-remote-endpoint}
 - requirement: proxy-internal-local-from-cluster
   when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, ports: several}
   to: loadBalancerIP
   observed: unbalanced
   reason: internalTrafficPolicy Local also applies to load balancer IPs. See ../defects/proxy-external-local-from-cluster.md.
 - requirement: proxy-internal-local-node-endpoints
-  when: {internalTrafficPolicy: Local, sessionAffinity: ClientIP, updated: true}
-  from: [node, pod]
-  to: clusterIP
-  observed: answered-by-remote-endpoint
   reason: A session overrides a policy that becomes Local. See ../defects/proxy-internal-local-node-endpoints.md.
+  failures:
+  - {check: proxy-affinity-client-ip-11, when: {internalTrafficPolicy: Local, sessionAffinity: ClientIP, updated: true}, from: [node, pod], to: clusterIP, observed: answered-by-remote-endpoint}
+  - {check: proxy-affinity-client-ip-9, when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, sessionAffinity: ClientIP, updated: true}, from: [node, pod], to: clusterIP, observed: answered-by-remote-endpoint}
 - requirement: proxy-external-ip-from-node
   when: {hostNetwork: true, protocol: UDP}
   from: node
@@ -198,147 +179,65 @@ deviations:
   observed: no-answer
   reason: UDP from a node to an external address does not reach a hostNetwork endpoint.
 - requirement: proxy-loadbalancer-address-shared
-  when:
-    appProtocol: set
-    dualStack: true
-    endpointOnOtherNode: true
-    loadBalancerSourceRanges: set
-    secondaryFamily: true
-    slicePorts: several
-  from: [external, pod]
-  to: loadBalancerIP
-  observed: no-answer
-  reason: External traffic to an endpoint without nodeName is dropped. See ../defects/proxy-nodeport-reachable.md.
-- requirement: proxy-loadbalancer-address-shared
-  when:
-    appProtocol: set
-    dualStack: true
-    hostNetwork: true
-    internalTrafficPolicy: Local
-    loadBalancerSourceRanges: set
-  from: [external, pod]
-  to: loadBalancerIP
-  observed: no-answer
   reason: internalTrafficPolicy Local also applies to load balancer IPs. See ../defects/proxy-external-local-from-cluster.md.
+  failures:
+  - {check: proxy-every-way-4, when: {appProtocol: set, dualStack: true, externalIPs: set, externalTrafficPolicy: Local, hostNetwork: true, internalTrafficPolicy: Local, loadBalancerSourceRanges: set, localEndpoints: none, type: LoadBalancer}, from: pod, to: loadBalancerIP, observed: no-answer}
 - requirement: proxy-headless-label
-  when: {labels: set, sharedPortNumber: true}
-  to: clusterIP
-  observed: no-answer
   reason: Services with the headless label are ignored, as in kube-proxy before 1.36.
+  failures:
+  - {check: proxy-headless-label-1, when: {ports: several}, from: [node, pod], to: clusterIP, observed: no-answer}
 - requirement: proxy-other-traffic-unaffected
-  observed: wrong-value
   reason: The cause has not been investigated.
+  failures:
+  - {check: proxy-large-datagrams-1, requirement: proxy-large-datagrams, when: {dualStack: true, externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: broken-connection}
+  - {check: proxy-large-datagrams-2, requirement: proxy-large-datagrams, when: {dualStack: true, externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: [externalIP, loadBalancerIP, nodePort], observed: broken-connection}
+  - {check: proxy-no-endpoints-refused-1, requirement: proxy-no-endpoints-refused, when: {endpoints: none, externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, from: node, to: nodePort, observed: dropped}
+  - {check: proxy-no-endpoints-refused-2, requirement: proxy-no-endpoints-refused, when: {endpoints: none, endpointsChanged: true, externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer, unreadyEndpoints: some}, from: node, to: nodePort, observed: dropped}
+  - {check: proxy-other-traffic-unaffected-1, observed: wrong-value}
+  - {check: proxy-packet-sizes-1, requirement: proxy-packet-sizes, when: {dualStack: true, externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: broken-connection}
+  - {check: proxy-topology-hints-used-1, requirement: proxy-topology-hints-used, when: {endpointsChanged: true, hints: set, ports: several, trafficDistribution: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-topology-hints-used-4, requirement: proxy-topology-hints-used, when: {endpointsChanged: true, hints: set, ports: several, trafficDistribution: set, type: NodePort}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-udp-flow-follows-endpoints-1, requirement: proxy-udp-flow-follows-endpoints, when: {connection: reused, endpointsChanged: true, externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: nodePort, observed: no-answer}
+  - {check: proxy-udp-flow-follows-endpoints-2, requirement: proxy-udp-flow-follows-endpoints, when: {connection: reused, endpointsChanged: true, externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: externalIP, observed: no-answer}
 - requirement: proxy-narrow-links
-  when: {protocol: UDP, selector: set, specialTraffic: true}
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
   reason: Path MTU discovery fails for UDP.
-- requirement: proxy-udp-flow-follows-endpoints
-  when: {afterFirstNode: true, connection: reused, endpointOnNode: true, endpointRemoved: true, protocol: UDP}
-  to: [externalIP, nodePort]
-  observed: no-answer
-  reason: The cause has not been investigated.
+  failures:
+  - {check: proxy-narrow-links-1, when: {externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: no-answer}
+  - {check: proxy-narrow-links-2, when: {externalIPs: set, ports: several, protocol: UDP, type: LoadBalancer}, from: external, to: [externalIP, loadBalancerIP, nodePort], observed: no-answer}
 - requirement: proxy-loadbalancer-source-ranges-external-ips
-  when: {loadBalancerSourceRanges: set}
-  to: externalIP
-  observed: no-answer
   reason: Source ranges also restrict external IPs.
-  intermittent: true
-- requirement: proxy-no-endpoints-refused
-  when: {protocol: UDP}
-  from: node
-  to: nodePort
-  observed: dropped
-  reason: The cause has not been investigated.
+  failures:
+  - {check: proxy-affinity-timeout-8, when: {externalIPs: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-11, when: {allocateLoadBalancerNodePorts: false, externalIPs: set, externalTrafficPolicy: Local, ipFamily: IPv6, loadBalancerSourceRanges: set, trafficDistribution: set, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-14, when: {allocateLoadBalancerNodePorts: false, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, loadBalancerSourceRanges: set, protocol: UDP, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-15, when: {externalIPs: set, hints: set, ipMode: Proxy, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, unreadyEndpoints: some}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-16, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, endpointSlices: several, endpointsChanged: true, externalIPs: set, internalTrafficPolicy: Local, ipFamily: IPv6, ipMode: Proxy, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, terminatingEndpoints: some, timeoutSeconds: set, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-17, when: {allocateLoadBalancerNodePorts: false, externalIPs: set, hints: set, loadBalancerSourceRanges: set, ports: several, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, unreadyEndpoints: some}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-20, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, dualStack: true, endpointSlices: several, endpointsChanged: true, externalIPs: set, hints: set, loadBalancerSourceRanges: set, protocol: UDP, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-24, when: {allocateLoadBalancerNodePorts: false, appProtocol: set, externalIPs: set, loadBalancerSourceRanges: set, ports: several, sessionAffinity: ClientIP, type: LoadBalancer, unreadyEndpoints: some}, from: [external, node], to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-5, when: {appProtocol: set, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, hostNetwork: true, ipFamily: IPv6, loadBalancerSourceRanges: set, localEndpoints: none, protocol: UDP, type: LoadBalancer, updated: true}, from: pod, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-8, when: {appProtocol: set, endpointsChanged: true, externalIPs: set, ipFamily: IPv6, loadBalancerSourceRanges: set, protocol: UDP, sessionAffinity: ClientIP, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: no-answer, intermittent: true}
+  - {check: proxy-loadbalancer-source-ranges-1, when: {externalIPs: set, loadBalancerSourceRanges: set, ports: several, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: no-answer, intermittent: true}
 - requirement: proxy-topology-hints-incomplete
-  when: {hints: set, trafficDistribution: set}
-  from: [external, pod]
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: unbalanced
-  also: proxy-ready-unset-used
   reason: Hints are followed even if an endpoint has none.
-  intermittent: true
-- requirement: proxy-topology-hints-incomplete
-  when:
-    externalAddresses: several
-    hints: set
-    ipFamily: IPv6
-    secondaryFamily: false
-    slicePorts: several
-    trafficDistribution: set
-  from: [node, pod]
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: unbalanced
-  also: proxy-ready-unset-used
-  reason: Hints are followed even if an endpoint has none.
+  failures:
+  - {check: proxy-every-way-10, requirement: proxy-ready-unset-used, when: {appProtocol: set, hints: set, ipFamily: IPv6, ports: several, trafficDistribution: set, type: LoadBalancer}, from: [node, pod], to: [clusterIP, loadBalancerIP], observed: unbalanced}
+  - {check: proxy-every-way-11, when: {appProtocol: set, hints: set, ports: several, trafficDistribution: set, type: NodePort}, from: pod, to: nodePort, observed: unbalanced, intermittent: true}
+  - {check: proxy-every-way-14, requirement: proxy-internal-local-from-cluster, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, protocol: UDP, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: [node, pod], to: externalIP, observed: unbalanced}
+  - {check: proxy-every-way-14, when: {appProtocol: set, dualStack: true, externalIPs: set, hints: set, protocol: UDP, trafficDistribution: set, type: NodePort, unreadyEndpoints: some}, from: [external, pod], to: [externalIP, nodePort], observed: unbalanced, intermittent: true}
+  - {check: proxy-every-way-20, when: {hints: set, ipFamily: IPv6, trafficDistribution: set}, from: pod, to: [clusterIP, nodePort], observed: unbalanced}
+  - {check: proxy-every-way-21, requirement: proxy-internal-local-from-cluster, when: {dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, trafficDistribution: set, type: LoadBalancer}, from: pod, to: [externalIP, loadBalancerIP], observed: unbalanced}
+  - {check: proxy-every-way-21, when: {dualStack: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, ipFamily: IPv6, ports: several, trafficDistribution: set, type: LoadBalancer}, from: external, to: externalIP, observed: unbalanced, intermittent: true}
+  - {check: proxy-every-way-22, when: {allocateLoadBalancerNodePorts: false, endpointSlices: several, hints: set, ports: several, trafficDistribution: set, type: LoadBalancer}, from: pod, to: loadBalancerIP, observed: unbalanced, intermittent: true}
+  - {check: proxy-every-way-5, when: {dualStack: true, hints: set, ipFamily: IPv6, trafficDistribution: set}, from: pod, to: clusterIP, observed: unbalanced}
+  - {check: proxy-topology-hints-incomplete-1, when: {hints: set, ports: several, trafficDistribution: set, type: NodePort}, from: [external, pod], to: [clusterIP, nodePort], observed: unbalanced, intermittent: true}
+  - {check: proxy-topology-hints-incomplete-3, when: {hints: set, ports: several, trafficDistribution: set, type: NodePort}, from: [external, pod], to: [clusterIP, nodePort], observed: unbalanced, intermittent: true}
+  - {check: proxy-topology-hints-used-5, when: {hints: set, ports: several, protocol: UDP, trafficDistribution: set}, from: pod, to: clusterIP, observed: unbalanced, intermittent: true}
 - requirement: proxy-endpoint-address-reused
-  when: {duplicateEndpoints: true, endpointSlices: several, terminatingEndpoints: some}
-  to: clusterIP
-  observed: unbalanced
   reason: A terminating endpoint can override a ready one with the same address.
+  failures:
+  - {check: proxy-endpoint-address-reused-1, when: {endpointSlices: several, ports: several, terminatingEndpoints: some}, from: pod, to: clusterIP, observed: unbalanced}
 - requirement: proxy-external-local-silent
-  when: {externalTrafficPolicy: Local, localEndpoints: none}
-  to: [loadBalancerIP, nodePort]
-  observed: refused
   reason: A node without local endpoints rejects external traffic.
-- requirement: proxy-ready-unset-used
-  when:
-    afterFirstNode: true
-    allocateLoadBalancerNodePorts: false
-    appProtocol: set
-    dualStack: true
-    internalTrafficPolicy: Local
-    unsetConditions: true
-  from: [external, pod]
-  to: [externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  reason: These cases have internalTrafficPolicy Local or an endpoint without nodeName. See ../defects/proxy-internal-policy-scope.md and ../defects/proxy-nodeport-reachable.md.
-- requirement: proxy-ready-unset-used
-  when:
-    appProtocol: set
-    dualStack: true
-    endpointOnNode: true
-    endpointSlices: several
-    longName: false
-    secondaryFamily: true
-    unconnected: false
-  from: [external, pod]
-  to: [externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  reason: These cases have internalTrafficPolicy Local or an endpoint without nodeName. See ../defects/proxy-internal-policy-scope.md and ../defects/proxy-nodeport-reachable.md.
-- requirement: proxy-ready-unset-used
-  when:
-    afterSecondNode: false
-    appProtocol: set
-    dualStack: true
-    endpointSlices: several
-    externalIPs: unset
-    internalTrafficPolicy: Local
-  from: [external, pod]
-  to: [externalIP, loadBalancerIP, nodePort]
-  observed: no-answer
-  reason: These cases have internalTrafficPolicy Local or an endpoint without nodeName. See ../defects/proxy-internal-policy-scope.md and ../defects/proxy-nodeport-reachable.md.
-- requirement: proxy-ready-unset-used
-  when: {afterFirstNode: false, appProtocol: set, dualStack: true, internalTrafficPolicy: Local, recreated: true}
-  from: [external, pod]
-  to: nodePort
-  observed: no-answer
-  reason: These cases have internalTrafficPolicy Local or an endpoint without nodeName. See ../defects/proxy-internal-policy-scope.md and ../defects/proxy-nodeport-reachable.md.
-- requirement: proxy-ready-unset-used
-  when: {afterSecondNode: true, appProtocol: set, dualStack: true, endpointSlices: several, recreated: true}
-  from: [external, pod]
-  to: nodePort
-  observed: no-answer
-  reason: These cases have internalTrafficPolicy Local or an endpoint without nodeName. See ../defects/proxy-internal-policy-scope.md and ../defects/proxy-nodeport-reachable.md.
-- requirement: proxy-topology-hints-used
-  when: {endpointsChanged: true, fixedPort: false, hints: set, trafficDistribution: set}
-  from: external
-  to: nodePort
-  observed: no-answer
-  reason: The cause has not been investigated.
-- requirement: proxy-large-datagrams
-  when: {dualStack: true, externalIPs: set, ports: several, protocol: UDP, specialTraffic: true, type: LoadBalancer}
-  to: [clusterIP, externalIP, loadBalancerIP, nodePort]
-  observed: broken-connection
-  also: proxy-packet-sizes
-  reason: The cause has not been investigated.
+  failures:
+  - {check: proxy-external-local-silent-1, when: {externalIPs: set, externalTrafficPolicy: Local, localEndpoints: none, ports: several, type: LoadBalancer}, from: external, to: [loadBalancerIP, nodePort], observed: refused}
