@@ -14,12 +14,6 @@ func TrialsUntil(p float64) int {
 	return int(math.Ceil(math.Log(FalseAlarm) / math.Log1p(-p)))
 }
 
-// ShareMissed is the inverse of TrialsUntil for any probability of error: n independent trials miss an event that is more
-// likely than the result with less than that probability.
-func ShareMissed(n int, probability float64) float64 {
-	return -math.Expm1(math.Log(probability) / float64(n))
-}
-
 // OrderedBy returns the smallest number of random, distinct values that come in one given order (for example ascending)
 // with a probability below FalseAlarm.
 func OrderedBy() int {

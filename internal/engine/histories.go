@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+	"github.com/service-conformance/conformance/internal/model/trials"
 )
 
 // raceBoundErrorProbability is the accepted probability that the reported upper bound on the frequency of a race is wrong.
@@ -99,5 +100,5 @@ func (st *Stage) RunRaces(ctx context.Context) {
 	st.provokesRaces = true
 	st.RunHistories(ctx, st.World().Races())
 	check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
-		st.tally.ipHandoverCount, 100*check.ShareMissed(st.tally.ipHandoverCount, raceBoundErrorProbability), 100*raceBoundErrorProbability)
+		st.tally.ipHandoverCount, 100*trials.ShareMissed(st.tally.ipHandoverCount, raceBoundErrorProbability), 100*raceBoundErrorProbability)
 }

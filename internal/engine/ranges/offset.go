@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/trials"
 )
 
 // minBandSize is the smallest size that the band offset formulas give the lower (static) band.
@@ -59,7 +60,7 @@ func (s *bandSample) maxOffset() float64 { return slices.Min(s.allocated) }
 
 // maxSkippedRun returns how many free values at the start of the dynamic band a uniform sample may skip. A longer gap has at most the given probability.
 func (s *bandSample) maxSkippedRun(probability float64) float64 {
-	return math.Floor(check.ShareMissed(len(s.allocated), probability) * (s.size - s.offset))
+	return math.Floor(trials.ShareMissed(len(s.allocated), probability) * (s.size - s.offset))
 }
 
 // countFreeBelowLowest counts the free values from the given position up to the lowest allocated position.
