@@ -81,6 +81,7 @@ linters:
           allow:
             - github.com/service-conformance/conformance/internal/environment
             - github.com/service-conformance/conformance/internal/catalogue
+            - github.com/service-conformance/conformance/internal/contract
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/internal/util
