@@ -67,7 +67,7 @@ func calleeName(info *types.Info, e ast.Expr) string {
 
 func lintCall(info *types.Info, call *ast.CallExpr) string {
 	switch name := calleeName(info, call); {
-	case name == "github.com/onsi/ginkgo/v2.Fail", name == checkPackagePrefix+"AssertAbout":
+	case name == "github.com/onsi/ginkgo/v2.Fail":
 		return "this failure has no subject: call the method of check.As(...) instead"
 	case name == checkPackagePrefix+"Field":
 		if path, ok := stringConstant(info, call.Args[1]); !ok || !hasField(info.TypeOf(call.Args[0]), path) || strings.Count(path, "%d") != len(call.Args)-2 {

@@ -32,7 +32,7 @@ func (r *Report) WriteFailures(w io.Writer, p Palette, rerunCommand func(selecti
 
 // WriteFailuresOf is like WriteFailures, but for a report that is stored at path. Each entry shows how to get its reproducer script.
 // Failures below MUST level are omitted if they do not fit on the screen.
-func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, rerunCommand func(ids []string) string) {
+func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, rerunCommand func(selection []string) string) {
 	views := r.failureViews()
 	if len(views) == 0 {
 		return

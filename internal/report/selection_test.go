@@ -71,8 +71,8 @@ func TestFailuresAreListedWithTheCommandThatRunsThemAgain(t *testing.T) {
 	matrix.Failure.Message = "after this: x\nnot met within 30s\n  client  to\n  ✓  pod a  b  answered\n  ✗  pod c  d  refused   dropped\n"
 	r := Build(Run{Planned: 2}, []result.Result{resultOf(must, "a", result.NonConformant), matrix, resultOf(must, "c", result.Conformant)})
 	var out strings.Builder
-	r.WriteFailures(&out, Palette{}, func(ids []string) string { return "run " + strings.Join(ids, ",") })
-	if text := out.String(); strings.Count(text, "FAILED  ") != 1 || !strings.Contains(text, "failed in 1 more check: b\n") || !strings.Contains(text, "Rerun     run "+string(must)+":?a\n") {
+	r.WriteFailures(&out, Palette{}, func(selection []string) string { return "run " + strings.Join(selection, " ") })
+	if text := out.String(); strings.Count(text, "FAILED  ") != 1 || !strings.Contains(text, "failed in 1 more check: b\n") || !strings.Contains(text, "Rerun     run --focus "+string(must)+":?a\n") {
 		t.Errorf("got\n%s", text)
 	}
 }

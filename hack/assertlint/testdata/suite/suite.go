@@ -20,14 +20,13 @@ func assertions(g Gomega, a check.Response, svc *corev1.Service, n int, err erro
 	Eventually(n).Should(check.As("clients").Matching(BeZero()))
 	check.As("the watch").Fail("it ended")
 
-	Expect(n).NotTo(BeZero())                                      // refused
-	g.Expect(n > 0).Should(BeTrue())                               // refused
-	Expect(svc).NotTo(BeNil(), "%s: %d", svc.Name, n)              // refused
-	Expect(svc.Labels).To(BeEmpty(), svc.Name)                     // refused
-	Expect(check.Field(svc, "spec.clusterIp")).To(BeEmpty())       // refused
-	Expect(check.Field(svc, "spec.ports.port")).To(BeZero())       // refused
-	Expect(check.Field(svc, "spec.ports[%d].port")).To(BeZero())   // refused
-	Eventually(n).Should(BeZero())                                 // refused
-	ginkgo.Fail("no")                                              // refused
-	check.AssertAbout("alloc-refused-create-leaks-nothing", "yes") // refused
+	Expect(n).NotTo(BeZero())                                    // refused
+	g.Expect(n > 0).Should(BeTrue())                             // refused
+	Expect(svc).NotTo(BeNil(), "%s: %d", svc.Name, n)            // refused
+	Expect(svc.Labels).To(BeEmpty(), svc.Name)                   // refused
+	Expect(check.Field(svc, "spec.clusterIp")).To(BeEmpty())     // refused
+	Expect(check.Field(svc, "spec.ports.port")).To(BeZero())     // refused
+	Expect(check.Field(svc, "spec.ports[%d].port")).To(BeZero()) // refused
+	Eventually(n).Should(BeZero())                               // refused
+	ginkgo.Fail("no")                                            // refused
 }
