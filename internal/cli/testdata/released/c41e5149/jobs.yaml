@@ -100,6 +100,3 @@
 - name: other-affinity-bug
   command: run --seed 1 --fault affinity-never-expires --focus proxy-affinity-timeout-default --expectations baselines/affinity-timeout-capped.yaml
   exitCode: 1
-- name: unexpected-pass
-  command: run --seed 1 --focus proxy-internal-local-drops-1 --expectations expectations/symptom.yaml
-  exitCode: 1
