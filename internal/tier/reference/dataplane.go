@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"sync"
@@ -49,7 +50,7 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 		controlPlane: &controlPlane{server: r.world.server, cidrs: r.serviceCIDRs(), ports: spec.DefaultNodePorts, release: release},
 		world:        r.world, now: r.world.startTime, pods: map[candidate.PodName]*pod{}, borrowedPods: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, flowsBySourcePort: map[flowKey]*flow{}, connectionsWithHealthResponse: map[flowKey]bool{}, firstNXDOMAINTimes: map[string]time.Time{}, firstPTRAnswers: map[string]candidate.Resolution{},
 	}
-	d.externalAddresses, d.dnsCacheEntries = d.world.externalAddressPool.Take(), map[dnsCacheKey]dnsCacheEntry{}
+	d.externalAddresses, d.dnsCacheEntries, d.randomByPath = d.world.externalAddressPool.Take(), map[dnsCacheKey]dnsCacheEntry{}, map[flowKey]*rand.Rand{}
 	if d.world.hasSyncLag {
 		d.world.mu.Lock()
 		defer d.world.mu.Unlock()
@@ -74,6 +75,7 @@ type dataPlane struct {
 	connectionsWithHealthResponse map[flowKey]bool                // open connections that have received a health check response
 	firstNXDOMAINTimes            map[string]time.Time            // when each name first returned NXDOMAIN
 	firstPTRAnswers               map[string]candidate.Resolution // the first PTR answer for each address
+	randomByPath                  map[flowKey]*rand.Rand
 	nodeLags                      []nodeLag
 	dnsCacheEntries               map[dnsCacheKey]dnsCacheEntry
 	sourcePortCounter             uint16

@@ -27,7 +27,7 @@ type dnsCacheEntry struct {
 
 // answerFromRandomReplica returns a random DNS replica's cached answer to q. On a cache miss, it returns current, the up-to-date answer.
 func (d *dataPlane) answerFromRandomReplica(q candidate.Question, current candidate.Resolution) candidate.Resolution {
-	key := dnsCacheKey{d.world.random.IntN(dnsReplicaCount), q}
+	key := dnsCacheKey{d.randomFor(flowKey{}).IntN(dnsReplicaCount), q}
 	if cached := d.dnsCacheEntries[key]; d.now.Before(cached.expires) {
 		cached.TTL = int(cached.expires.Sub(d.now) / time.Second)
 		return cached.Resolution

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/netip"
 
@@ -175,6 +176,17 @@ func (d *dataPlane) sendOneRequest(p *candidate.Probe, from *sender) candidate.O
 	return o
 }
 
+// randomFor returns the source of the random choices for one client and destination. Each has its own, so that a seed gives the same
+// results whichever checks run in parallel, and however often other probes are repeated.
+func (d *dataPlane) randomFor(path flowKey) *rand.Rand {
+	random := d.randomByPath[path]
+	if random == nil {
+		random = rand.New(rand.NewPCG(d.world.seed, uint64(len(d.randomByPath))))
+		d.randomByPath[path] = random
+	}
+	return random
+}
+
 // sourcePortConflicts reports whether connection k fails because an earlier connection used the same source port. Only an injected bug causes that.
 func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 	book := d.world.book
@@ -220,17 +232,17 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 // openFlow sends the first packet of a flow. It reports whether the packet reached a backend, in which case f describes the flow.
 func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
 	w := d.world
-	node := from.entryNode
+	node, random := from.entryNode, d.randomFor(flowKey{from: p.From, protocol: p.Protocol, to: p.To})
 	var addressed *host // with socket load balancing: the node whose node port the client addressed
 	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inCluster, Host: from.pod == nil && from.inCluster, Unconnected: p.Unconnected}
 	if from.pod != nil {
 		packet.Namespace = from.pod.Namespace
 	}
-	decision := node.Decide(d.now, &packet, w.random, d.countOpenConnections)
+	decision := node.Decide(d.now, &packet, random, d.countOpenConnections)
 	if decision.Answer == proxy.Pass && w.translatesAtConnect(from) && w.nodeWithAddress(p.To.Addr()) != nil && !w.nodeWithAddress(p.To.Addr()).Own { // with socket load balancing, the client's node translates the node ports of all nodes
 		own := packet
 		own.To = netip.AddrPortFrom(node.Address(p.To.Addr()), p.To.Port())
-		decision, addressed = node.Decide(d.now, &own, w.random, d.countOpenConnections), w.nodeWithAddress(p.To.Addr())
+		decision, addressed = node.Decide(d.now, &own, random, d.countOpenConnections), w.nodeWithAddress(p.To.Addr())
 	}
 	switch {
 	case !w.translatesAtConnect(from):
@@ -248,7 +260,7 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 				return candidate.Outcome{Result: candidate.Dropped}, false
 			}
 			node, packet.Host = owner, false
-			decision = node.Decide(d.now, &packet, w.random, d.countOpenConnections)
+			decision = node.Decide(d.now, &packet, random, d.countOpenConnections)
 		}
 	}
 	if decision.Answer != proxy.Pass && d.needsDisabledFeature(from, decision.To.Addr(), source.Addr()) {

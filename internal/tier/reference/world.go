@@ -38,6 +38,7 @@ type world struct {
 	dns              *dns.Rules
 	proxy            *proxy.Rules
 	startTime        time.Time
+	seed             uint64
 	// dnsTTL is how long the DNS replicas cache their answers.
 	dnsTTL   time.Duration
 	variants variant.Set
@@ -45,7 +46,7 @@ type world struct {
 	hasSyncLag bool
 
 	mu                  sync.Mutex
-	random              *rand.Rand
+	random              *rand.Rand // draws the sync delays
 	nodes               map[string]*host
 	sharedNodes         []*host // the nodes that all checks use
 	latestObjects       *proxy.Objects
@@ -81,7 +82,7 @@ var sharedNodeZones = []string{"zone-a", "zone-a", "zone-b"}
 
 func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 	w := &world{
-		server: server, book: newConfiguredBook(o.Behaviors, o.Faults), disabledFeatures: o.Absent, startTime: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
+		server: server, book: newConfiguredBook(o.Behaviors, o.Faults), disabledFeatures: o.Absent, startTime: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), seed: o.Seed, random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
 		pods: map[candidate.PodName]*pod{}, podsByAddress: map[netip.Addr]*pod{}, usedNodeIndexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
 		balancers: balancerController{balancersByService: map[types.UID]*balancer{}},
 	}
