@@ -126,7 +126,9 @@ func newRunner(cp *check.ControlPlane) *runner {
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.
 func (r *runner) supports(c plan.Case) bool {
-	return (!c.DualStack() || len(r.cp.Model().Families) == 2) && !slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) || r.withoutNodePorts && f == spec.FeatureNodePort }) && r.versionSupports(c.Change)
+	families := len(r.cp.Model().Families)
+	return (!c.DualStack() || families == 2) && (!c.Change.SingleStack || families == 1) &&
+		!slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) || r.withoutNodePorts && f == spec.FeatureNodePort }) && r.versionSupports(c.Change)
 }
 
 func (r *runner) versionSupports(c *plan.Change) bool {

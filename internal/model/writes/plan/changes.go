@@ -13,8 +13,9 @@ import (
 type Change struct {
 	Name string
 	// Needs lists the requirements that define the result. The change is sent only if the first requirement applies to the implementation.
-	Needs     []spec.ID
-	DualStack bool
+	Needs []spec.ID
+	// DualStack and SingleStack say that the change needs such a cluster.
+	DualStack, SingleStack bool
 	// Field is the path of the affected field, such as "spec.selector". It is set only for invalid changes and changes of optional fields (options.go).
 	Field   string
 	Invalid bool
@@ -31,6 +32,11 @@ func newChange(name string, needs []spec.ID, precondition condition, edits ...ed
 
 func (c *Change) requiringDualStack() *Change {
 	c.DualStack = true
+	return c
+}
+
+func (c *Change) requiringSingleStack() *Change {
+	c.SingleStack = true
 	return c
 }
 

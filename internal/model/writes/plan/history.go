@@ -76,7 +76,7 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	return step
 }
 
-var invalidHistoryChanges = slices.Concat(invalidValueChanges, invalidAllocationChanges, invalidEdgeChanges)
+var invalidHistoryChanges = slices.Concat(invalidValueChanges, invalidAllocationChanges, invalidEdgeChanges, dryRunChanges, invalidTextChanges)
 
 // randomInvalidCase returns a request that must be rejected: an update of a Service of kind k, or the creation of another like it.
 func randomInvalidCase(r *rand.Rand, k *Kind) (c Case) {
@@ -85,6 +85,8 @@ func randomInvalidCase(r *rand.Rand, k *Kind) (c Case) {
 	}
 	if c.Verb = pickRandom(r, c.Change.Verbs()...); slices.Contains(invalidValueChanges, c.Change) {
 		c.Obstacle = pickRandom(r, None, None, None, DryRun)
+	} else if slices.Contains(dryRunChanges, c.Change) {
+		c.Obstacle = DryRun
 	}
 	return c
 }
@@ -124,7 +126,7 @@ func randomChange(r *rand.Rand, k *Kind) *Change {
 		parts = append(parts, RemoveFinalizer)
 	}
 	for n := 1 + r.IntN(maxChangesPerWrite); len(parts) < n; {
-		part := pickRandom(r, pickRandom(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, append([]*Change{addFinalizerChange}, validEdgeChanges...))...)
+		part := pickRandom(r, pickRandom(r, Changes, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, append([]*Change{addFinalizerChange}, validEdgeChanges...), validTextChanges)...)
 		if part == Deletion || slices.Contains(parts, part) || part == addFinalizerChange && k.Terminating { // a terminating Service cannot gain a finalizer
 			continue
 		}

@@ -32,7 +32,7 @@ var (
 )
 
 // historyChanges lists every change that a history can make. A new one that repeats a name must come after the others of that name.
-var historyChanges = slices.Concat(Changes, Options, optionChanges, []*Change{addFinalizerChange, requestAllValuesChange}, invalidHistoryChanges, validEdgeChanges)
+var historyChanges = slices.Concat(Changes, Options, optionChanges, []*Change{addFinalizerChange, requestAllValuesChange}, invalidHistoryChanges, validEdgeChanges, validTextChanges)
 
 // savedNames gives each of historyChanges a unique name. A name that occurs again gets a number.
 var savedNames = sync.OnceValue(func() (names []string) {
@@ -103,6 +103,9 @@ func (s *savedStep) step() (step Step, err error) {
 		step.Change = Compose(parts...)
 	default:
 		return step, errors.New("it needs either changes, or a known kind of Service to create")
+	}
+	if slices.Contains(dryRunChanges, step.Change) && step.Obstacle != DryRun {
+		return step, errors.New("its change must be a dry run")
 	}
 	if s.Service < 0 || s.Service >= HistoryServices || s.Rival < 0 || step.Obstacle < 0 || step.Source < 0 || !slices.Contains(step.Change.Verbs(), s.Verb) {
 		return step, errors.New("its service, verb, obstacle, values or rival is not valid")
