@@ -76,6 +76,7 @@ type dataPlane struct {
 	firstNXDOMAINTimes            map[string]time.Time            // when each name first returned NXDOMAIN
 	firstPTRAnswers               map[string]candidate.Resolution // the first PTR answer for each address
 	randomByPath                  map[flowKey]*rand.Rand
+	pathCount                     uint64
 	nodeLags                      []nodeLag
 	dnsCacheEntries               map[dnsCacheKey]dnsCacheEntry
 	sourcePortCounter             uint16

@@ -176,12 +176,18 @@ func (d *dataPlane) sendOneRequest(p *candidate.Probe, from *sender) candidate.O
 	return o
 }
 
+// maxPaths bounds the memory of a long search.
+const maxPaths = 1 << 14
+
 // randomFor returns the source of the random choices for one client and destination. Each has its own, so that a seed gives the same
 // results whichever checks run in parallel, and however often other probes are repeated.
 func (d *dataPlane) randomFor(path flowKey) *rand.Rand {
 	random := d.randomByPath[path]
 	if random == nil {
-		random = rand.New(rand.NewPCG(d.world.seed, uint64(len(d.randomByPath))))
+		if d.pathCount++; d.pathCount%maxPaths == 0 {
+			clear(d.randomByPath)
+		}
+		random = rand.New(rand.NewPCG(d.world.seed, d.pathCount-1))
 		d.randomByPath[path] = random
 	}
 	return random
