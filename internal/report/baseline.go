@@ -202,7 +202,7 @@ func (m *retester) listedFailures() (all []*Expectation) {
 func claimingEntry(entries []*baselineEntry, c *bug.Case) (best *baselineEntry) {
 	specificity := func(e *baselineEntry) int { return len(e.described.Check) + len(e.described.Describe()) }
 	for _, e := range entries {
-		waiting := e.Listed && !e.converting && len(*e.Failures) == 0 && e.Requirement == c.Requirement
+		waiting := !e.converting && e.Failures != nil && len(*e.Failures) == 0 && e.Requirement == c.Requirement
 		if (waiting || e.converting && !e.isDisposable() && e.described.known().Accepts(c)) && (best == nil || specificity(e) > specificity(best)) {
 			best = e
 		}

@@ -128,6 +128,14 @@ func TestWhatDiffersBetweenReportsIsIntermittent(t *testing.T) {
 	}
 }
 
+func TestAFailureOfOnlyALaterReportIsIntermittent(t *testing.T) {
+	always := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
+	first, second := reportOf(always, resultWithFailedCases(localDropsID, "b")), reportOf(always, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP))
+	if text, _, err := Baseline(BaselineOptions{}, first, second); err != nil || strings.Count(string(text), "intermittent: true") != 1 {
+		t.Errorf("error %v\n%s", err, text)
+	}
+}
+
 func TestPruneRemovesWhatRanAgainAndPassed(t *testing.T) {
 	a, b := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)
 	other := resultWithFailedCases(spec.AllocUnique, "c", bug.Facts{Observed: bug.Accepted})
