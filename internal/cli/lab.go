@@ -183,7 +183,6 @@ func reexecInNamespaces(ctx context.Context, out io.Writer, o lab.Options) (done
 	if err := dataplane.NodesWork(o.Proxy); err != nil { // fail before a build that takes minutes
 		return false, cannotTestTrafficError(err)
 	}
-	warnIfSendBufferSmall(o.Proxy)
 	progress, err := enableDownloads(out, &o)
 	if err != nil {
 		return false, err

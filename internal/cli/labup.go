@@ -66,7 +66,6 @@ If you cannot create network namespaces, only the control plane starts, as with 
 					return usage("cannot create nodes on this machine: %w", err)
 				}
 			}
-			warnIfSendBufferSmall(o.Proxy)
 			progress, err := enableDownloads(out, &o.Options)
 			if err != nil {
 				return err

@@ -26,3 +26,6 @@ func CheckProxyMode(mode string) error {
 	last := len(ProxyModes) - 1
 	return fmt.Errorf("unknown proxy mode %q; use %s or %s", mode, strings.Join(ProxyModes[:last], ", "), ProxyModes[last])
 }
+
+// SendBuffer is the net.core.wmem_default, in bytes, that nftables needs in a user namespace. hack/prepare-runner.sh sets the same value.
+const SendBuffer = 16 << 20

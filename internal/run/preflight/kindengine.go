@@ -4,12 +4,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
-
-// SendBuffer is the net.core.wmem_default, in bytes, that nftables needs in a user namespace. hack/prepare-runner.sh sets the same value.
-const SendBuffer = 16 << 20
 
 // checkRootlessEngine checks the prerequisites that kind's guide to rootless engines lists.
 func (h *kindHost) checkRootlessEngine() (findings []Finding) {
@@ -58,8 +56,8 @@ func (h *kindHost) checkRootlessLimits(clusters []kindcluster.Options) (findings
 	}
 	require("keyrings", "kernel.keys.maxkeys", keys, Warning, `pods may fail with "disk quota exceeded"`, "kernel.keys.maxkeys=20000 kernel.keys.maxbytes=2000000")
 	if h.trafficCheckCount > 0 {
-		require("netlink buffer", "net.core.wmem_default", SendBuffer, Problem, `kube-proxy cannot write large rule sets ("Message too long")`,
-			fmt.Sprintf("net.core.wmem_default=%d net.core.wmem_max=%[1]d", SendBuffer))
+		require("netlink buffer", "net.core.wmem_default", environment.SendBuffer, Problem, `kube-proxy cannot write large rule sets ("Message too long")`,
+			fmt.Sprintf("net.core.wmem_default=%d net.core.wmem_max=%[1]d", environment.SendBuffer))
 	}
 	return findings
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -161,7 +162,8 @@ func NodesWork(o ProxyOptions) error {
 			return err
 		}
 	}
-	return CheckPrograms(o)
+	wmemDefault, _ := os.ReadFile("/proc/sys/net/core/wmem_default")
+	return cmp.Or(CheckPrograms(o), checkSendBuffer(o, os.Geteuid(), string(wmemDefault)))
 }
 
 // IPVSWorks reports whether the kernel has IPVS and the programs that kube-proxy calls in ipvs mode are installed.
