@@ -22,7 +22,7 @@ func newSelftestBaselines() *cobra.Command {
 		Long: `Measure baselines with random faults of the reference. Each flag asks for one measurement, which exits 1 below its threshold.
 
   --jobs N             Sets of three faults, with a baseline from two full runs. In 85%, --smoke, --quick and a full run must all exit 0.
-  --pairs N            The baseline of one fault, and a second fault of the same requirement. 90% must not exit 0.
+  --pairs N            The baseline of one fault, and a second fault of the same requirement. None may exit 0 if a further check fails a MUST.
   --expectations FILE  Every traffic fault, or a sample, under that file. 95% must still exit 1; the others are listed.`,
 		Example: "  conformance selftest baselines --jobs 30 --pairs 60 --seed 1",
 		Args:    rejectArguments,
@@ -62,7 +62,7 @@ func newSelftestBaselines() *cobra.Command {
 			measure func() (baselines.Score, error)
 		}{
 			{jobs > 0, "green in all three jobs", 85, func() (baselines.Score, error) { return t.Jobs(ctx, jobs) }},
-			{pairs > 0, "red with a second fault of the same requirement", 90, func() (baselines.Score, error) { return t.Pairs(ctx, pairs) }},
+			{pairs > 0, "red, or no further check fails a MUST", 100, func() (baselines.Score, error) { return t.Pairs(ctx, pairs) }},
 			{file != "", "red under " + file, 95, func() (baselines.Score, error) { return t.Hidden(ctx, file, faults) }},
 		} {
 			if !m.asked {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
@@ -139,8 +140,10 @@ func (t *Trial) Jobs(ctx context.Context, n int) (green Score, err error) {
 	return green, nil
 }
 
-// Pairs makes the baseline of one fault, and adds a second that breaks the same MUST. It counts the pairs of n whose job does not exit 0.
-func (t *Trial) Pairs(ctx context.Context, n int) (red Score, err error) {
+// Pairs makes the baseline of one fault, and adds a second that breaks the same MUST. It prints how many of n such jobs do not exit 0.
+// The score counts those, and the jobs in which the second fault fails a MUST in no further check, which a list of checks cannot always tell apart.
+func (t *Trial) Pairs(ctx context.Context, n int) (score Score, err error) {
+	var red Score
 	for i, first := range Shuffled(t.Seed) {
 		others := slices.DeleteFunc(Shuffled(t.Seed<<16+uint64(i)), func(g *fault.Fault) bool {
 			_, err := fault.Parse(first.Name, g.Name)
@@ -153,23 +156,52 @@ func (t *Trial) Pairs(ctx context.Context, n int) (red Score, err error) {
 		flags := append([]string{"--suite", string(suiteOf(first))}, t.Flags...)
 		file, err := t.baseline(ctx, first.Name, first.Name, 1, flags...)
 		if err != nil {
-			return red, err
+			return score, err
 		} else if file == "" {
 			continue
 		}
 		both := namesOf(first, others[0])
 		code, err := t.run(ctx, both, filepath.Join(first.Name, "pair"), append(flags, "--expectations", file, "--fail-fast")...)
 		if err != nil {
-			return red, err
+			return score, err
 		} else if code == report.ExitUsage { // the two faults change the same rule
 			continue
 		}
 		fmt.Fprintf(t.Out, "%s --suite %s: exit %d\n", both, suiteOf(first), code)
-		if red.add(code != report.ExitConformant); red.Of == n {
-			return red, nil
+		further, err := failsFurtherChecks(filepath.Join(t.Dir, first.Name, "0"), filepath.Join(t.Dir, first.Name, "pair"))
+		if err != nil {
+			return score, err
+		}
+		red.add(code != report.ExitConformant)
+		if score.add(code != report.ExitConformant || !further); score.Of == n {
+			fmt.Fprintln(t.Out, "red with the second fault:", red)
+			return score, nil
 		}
 	}
-	return red, errNoFailure
+	return score, errNoFailure
+}
+
+// failsFurtherChecks reports whether a check fails a MUST in the second report and none in the first, whatever their known deviations accept.
+func failsFurtherChecks(first, second string) (bool, error) {
+	failed := map[string]bool{}
+	for _, dir := range []string{first, second} {
+		r, err := report.Open(dir)
+		if err != nil {
+			return false, err
+		}
+		for i := range r.Checks {
+			c := &r.Checks[i]
+			if !failed[c.Check] && slices.ContainsFunc(c.Outcomes, func(o verdict.Outcome) bool {
+				return o.State == verdict.Violated && spec.Default().Get(o.Requirement).Level == spec.Must
+			}) {
+				if dir == second {
+					return true, nil
+				}
+				failed[c.Check] = true
+			}
+		}
+	}
+	return false, nil
 }
 
 // Hidden prints the traffic faults that an expectations file hides. Of the faults that fail a run without the file, it counts those that fail with it.
