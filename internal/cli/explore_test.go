@@ -181,6 +181,18 @@ func TestExploringAndThePlanShrinkABugThatNeedsTwoChanges(t *testing.T) {
 	}
 }
 
+func TestExploringReachesEdgeValuesAndClosedHealthPorts(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	for arguments, id := range map[string]spec.ID{
+		"--suite allocation --fault app-protocol-lower-case":      spec.APIAppProtocolSyntax,
+		"--suite allocation --fault cluster-ips-contradiction":    spec.APIClusterIPsFirst,
+		"--suite proxy --fault health-check-port-kept-by-deleted": spec.ProxyHealthCheckPortCloses,
+	} {
+		expectExitAndOutput(t, t.TempDir(), 1, "FAILED  "+string(id), strings.Fields("run --seed 1 --explore 10m --fail-fast "+arguments)...)
+	}
+}
+
 func TestExploringGoesOnPastAKnownDeviation(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

@@ -51,6 +51,7 @@ const minSessionWatch = 20 * time.Second
 func (st *Stage) Search(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	st.search = searching.Begin(st.net.ControlPlane)
+	st.cluster.TestsClosedHealthPorts = !st.testsSessionTimeouts // the fixed plan leaves them to the checks of proxy-health-check-port-closes
 	st.prepareHistories(ctx, st.maxBatchSize())
 	st.prepareEnvironment(ctx, []scenario.Scenario{st.withAllBackends()})
 	if st.supports(spec.ProxyDualStackAddresses) {

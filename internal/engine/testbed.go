@@ -41,7 +41,8 @@ type testbed struct {
 func (tb *testbed) UseTwoNodes() { tb.env.Nodes[2] = tb.env.Nodes[1] }
 
 func (tb *testbed) initOracleCluster() {
-	tb.cluster = oracle.Cluster{TwoNodes: tb.env.Nodes[1].Name == tb.env.Nodes[2].Name, NodelessEndpoints: tb.net.Declared(spec.NodelessEndpoints), UDPFlows: tb.net.Declared(spec.UDPFlows)}
+	tb.cluster.TwoNodes = tb.env.Nodes[1].Name == tb.env.Nodes[2].Name
+	tb.cluster.NodelessEndpoints, tb.cluster.UDPFlows = tb.net.Declared(spec.NodelessEndpoints), tb.net.Declared(spec.UDPFlows)
 	for i, node := range tb.env.Nodes {
 		tb.cluster.Zones[i] = node.Zone
 	}

@@ -216,6 +216,8 @@ func (tb *testbed) describeExpected(out *oracle.Outcome) (text string, requests 
 	switch {
 	case out.Health != 0:
 		return fmt.Sprintf("HTTP %d", out.Health), 1
+	case slices.Contains(out.Requirements(), spec.ProxyHealthCheckPortCloses):
+		return "not answered", 1
 	case out.Backends == 0:
 		return "not answered by any backend", 1
 	case out.Affinity:

@@ -155,8 +155,11 @@ func (p *Applier) Claims(probe candidate.Probe) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(p.storedServices)), func(svc *corev1.Service) bool { return Serves(svc, probe) })
 }
 
-// Serves reports whether a probe is sent to a cluster IP or node port of svc.
+// Serves reports whether a probe is sent to a cluster IP, node port or health check node port of svc.
 func Serves(svc *corev1.Service, probe candidate.Probe) bool {
+	if probe.Protocol == corev1.ProtocolTCP && svc.Spec.HealthCheckNodePort == int32(probe.To.Port()) {
+		return true
+	}
 	return slices.ContainsFunc(svc.Spec.Ports, func(port corev1.ServicePort) bool {
 		return port.Protocol == probe.Protocol && slices.ContainsFunc(parseAddresses(svc.Spec.ClusterIPs), func(a netip.Addr) bool {
 			return a.Is4() == probe.To.Addr().Is4() && port.NodePort == int32(probe.To.Port()) || netip.AddrPortFrom(a, uint16(port.Port)) == probe.To

@@ -17,7 +17,7 @@ var _ = ginkgo.Describe("generated histories", func() {
 			st.RunHistories(ctx, st.World().Colliding(net.Rand()))
 		})
 
-	check.It(spec.ProxyServicesIndependent, "explored: serves every Service in random histories", engine.Searching("traffic"),
+	check.It(spec.ProxyServicesIndependent, "explored: serves every Service in random histories", engine.Searching("traffic"), check.MayFail(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) { engine.NewStage(net).Search(ctx) })
 
 	check.It(spec.ProxyAffinityTimeout, "explored: keeps session affinity for timeoutSeconds and no longer in random histories", engine.Searching("affinity timeouts"),

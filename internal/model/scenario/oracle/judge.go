@@ -32,6 +32,8 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 				broken = o.noResponseRequirement
 			}
 			continue
+		case a.Status != 0 && o.closedPortRequirement != "":
+			broken = o.closedPortRequirement
 		case a.Backend < 0 && o.Backends != 0:
 			broken, usable = moreSevereRequirement(broken, o.noResponseRequirement), false
 		case a.Backend < 0:

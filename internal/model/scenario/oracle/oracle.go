@@ -26,6 +26,8 @@ type Cluster struct {
 	TwoNodes bool
 	// These are the declared handling of endpoints without a nodeName ("local" or "remote") and of open UDP flows ("follow" or "stay"), or "".
 	NodelessEndpoints, UDPFlows string
+	// TestsClosedHealthPorts specifies the outcome of probing a health check node port that a Service has given up.
+	TestsClosedHealthPorts bool
 }
 
 // Set is a bit set of backend numbers.
@@ -64,6 +66,8 @@ type Outcome struct {
 
 	// These are the requirements violated by a missing response, by a wrong spread over the backends, and by a wrong client IP.
 	noResponseRequirement, spreadRequirement, sourceIPRequirement spec.ID
+	// closedPortRequirement, if set, is violated by any response of a health check.
+	closedPortRequirement spec.ID
 	// packetTestRequirement is the requirement violated if the probe's packet-level test (Probe.Wire) fails.
 	packetTestRequirement spec.ID
 	// preferredBackends, if not empty, are the nearby backends to which a proxy may send all traffic, even if every backend is otherwise expected to respond.
@@ -178,6 +182,11 @@ func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe)
 	port, hasAddress := a.servingPort(v)
 	var out Outcome
 	if why := a.blockingRequirement(v, hasAddress, p); why != "" {
+		if p.To == scenario.ToHealth && p.Former && !hasAddress && c.TestsClosedHealthPorts {
+			out.closedPortRequirement = spec.ProxyHealthCheckPortCloses
+			out.excludeAllBackends(out.closedPortRequirement)
+			return out, v == nil || !a.belongsTo(v) // a Service that has only lost an IP family may keep the port open in it
+		}
 		out.excludeAllBackends(why)
 		return out, why != unspecifiedRequirement && p.To != scenario.ToHealth && !p.Flow
 	}
