@@ -8,6 +8,7 @@ say() { printf '%s\n' "${1//[^[:print:]$'\n']/?}"; }
 
 bug() {
   say "${findings}BUG: the cluster shows the bug"
+  shows_bug=yes
   exit 1
 }
 
@@ -199,8 +200,9 @@ drop_finalizers() {
   done
 }
 
+# cleanup also gives an error of the shell the status 2, because 1 means that the bug shows.
 cleanup() {
-  local path
+  local code=$? path
   trap '' INT TERM
   $undo_traffic
   for path in ${created[@]+"${created[@]}"}; do
@@ -212,12 +214,13 @@ cleanup() {
   done
   for path in ${created[@]+"${created[@]}"}; do send DELETE "$path" || say "could not delete $path" >&2; done
   kill "$proxy"
+  [[ $code == 0 || -n $shows_bug ]] || exit 2
 }
 
 set -uf
 unset ready host_network node1 pod_security pull_secrets
 export LC_ALL=C
-ns=reproducer-$$-$RANDOM created=() before_cleanup=: undo_traffic=: findings='' status='' body='' waited=0
+ns=reproducer-$$-$RANDOM created=() before_cleanup=: undo_traffic=: shows_bug='' findings='' status='' body='' waited=0
 command -v kubectl >/dev/null || unfit "kubectl is not installed"
 exec 4< <(trap '' INT && exec kubectl proxy --port=0 --accept-paths='@ACCEPTED_PATHS@')
 proxy=$!

@@ -251,6 +251,18 @@ func TestTheShellJudges(t *testing.T) {
 	}
 }
 
+func TestOnlyABugEndsAScriptWithStatus1(t *testing.T) {
+	functions, _, _ := strings.Cut(shellLibrary, "\nset -uf\n")
+	const setup = `set -uf; ns=n family=IPv4 created=() undo_traffic=: shows_bug= findings= gateway= engine= proxy=
+kill() { :; }; kubectl() { echo fd00::1 10.0.0.1; }; await_answer() { [ "$3" = 10.0.0.1 ]; }; trap cleanup EXIT
+`
+	for command, want := range map[string]string{"bug": "1", "passed": "0", "unfit why": "2", "echo $unbound": "2", "need_network TCP 10.96.0.9 && bug": "1"} {
+		if got := runBash(t, "-c", `bash -c "$0" >/dev/null 2>&1; printf %s $?`, functions+trafficLibrary+"\n"+setup+command); got != want {
+			t.Errorf("%s: status %s, want %s", command, got, want)
+		}
+	}
+}
+
 // TestTheAgentNamesEachOutcome runs the client against the backend, on loopback.
 func TestTheAgentNamesEachOutcome(t *testing.T) {
 	_, err := exec.LookPath("python3")

@@ -72,9 +72,9 @@ assign_nodes() {
 
 # pick_address VARIABLE FAMILY ADDRESS...
 pick_address() {
-  local address
-  for address in "${@:3}"; do
-    [[ $2 == IPv4 && $address != *:* || $2 == IPv6 && $address == *:* ]] && printf -v "$1" %s "$address" && return
+  local offered
+  for offered in "${@:3}"; do
+    [[ $2 == IPv4 && $offered != *:* || $2 == IPv6 && $offered == *:* ]] && printf -v "$1" %s "$offered" && return
   done
   unfit "a node, a pod or the client has no $2 address"
 }
