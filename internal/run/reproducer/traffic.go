@@ -229,8 +229,8 @@ func (w *scriptWriter) writeStartPod(pod *transcript.Pod) {
 	if pod.HostNetwork {
 		command = "host_network=true " + command
 	}
-	if pod.Unready {
-		command = "ready=false " + command
+	if pod.Unready || slices.ContainsFunc(w.steps, func(s *step) bool { return s.Pod != nil && s.Pod.Name == pod.Name && s.Pod.Action == transcript.Unready }) {
+		command = fmt.Sprintf("ready=%t %s", !pod.Unready, command)
 	}
 	w.writeLine("%s", command)
 }

@@ -93,12 +93,14 @@ PYTHON
 }
 
 # start_pod NAME NODE LABELS [PORTS PROTOCOL:PORT...] starts a backend that answers with its name, its port and the
-# client's address, unless the pod is left from the last attempt. ready=false makes it fail its readiness probe.
+# client's address, unless the pod is left from the last attempt. Only with ready=true or ready=false does it have a
+# readiness probe, because probing every pod starves a small machine.
 start_pod() {
-  local try ports='[{name: tcp, containerPort: 8080}, {name: udp, containerPort: 8080, protocol: UDP}]' listening=${*:5}
+  local try probe=null ports='[{name: tcp, containerPort: 8080}, {name: udp, containerPort: 8080, protocol: UDP}]' listening=${*:5}
   [[ $pods != *" $1 "* ]] || return 0
   pods+="$1 " starting+=" $1"
   [ -z "$service_exists" ] || changed_pods+=" $1"
+  [ -z "${ready-}" ] || probe='{exec: {command: [test, -e, /tmp/serving, -a, -e, /tmp/ready]}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 1}'
   [ $# -gt 3 ] || listening='TCP:8080 UDP:8080'
   for try in {1..12}; do # a new namespace has no service account yet
     kubectl create -n "$ns" -f - >&2 <<POD && return
@@ -116,7 +118,7 @@ spec:
   - name: agent
     image: "$image"
     ports: ${4-$ports}
-    readinessProbe: {exec: {command: [test, -e, /tmp/serving, -a, -e, /tmp/ready]}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 1}
+    readinessProbe: $probe
     resources: $pod_resources
     securityContext: ${pod_security-null}
     command:
