@@ -199,14 +199,18 @@ need_client_address() { [ -n "$client_address" ] || unfit "set EXTERNAL_CLIENT_I
 
 # start_container GATEWAY_NODE attaches a container to the network of a kind cluster. The nodes route its range through the gateway.
 start_container() {
-  local provider details node via own n=$((128 + RANDOM % 127))
+  local provider details node via own n
   provider=$(kubectl get node "$1" -o 'jsonpath={.spec.providerID}')
   [[ $provider =~ ^kind://(docker|podman)/([^/]+)/ ]] || unfit "set EXTERNAL_CLIENT to a command that starts a shell outside the cluster, such as 'ssh HOST'"
   set -- "$1" "${BASH_REMATCH[@]:1}"
   details=$("$2" inspect -f '{{.Image}}{{range $name, $n := .NetworkSettings.Networks}} {{$name}} {{$n.IPAddress}} {{$n.GlobalIPv6Address}} {{end}}' "$1")
   [[ $details == *" $gateway "* ]] || unfit "node $1 is no container of this machine; set EXTERNAL_CLIENT"
   set -- "$@" $details
-  [ "$family" = IPv4 ] && client_range=198.18.$n.0/24 || client_range=2001:db8:52:$n::0/64
+  for _ in {1..20}; do # another script may be running
+    n=$((128 + RANDOM % 127))
+    [ "$family" = IPv4 ] && client_range=198.18.$n.0/24 || client_range=2001:db8:52:$n::0/64
+    [ -n "$("$2" exec "$1" ip "-${family#IPv}" route show "$client_range")" ] || break
+  done
   engine=$2
   "$engine" run -d --name "$ns" --network "$5" --cap-add NET_ADMIN --sysctl net.ipv6.conf.all.disable_ipv6=0 --entrypoint sleep "$4" 7200 >/dev/null &&
     "$engine" exec "$ns" sh -ec "ethtool -K eth0 tx off >/dev/null || true
