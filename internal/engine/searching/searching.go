@@ -112,32 +112,43 @@ func (s *Search) Suspect(f check.Finding, history any) {
 // Dismiss drops the suspected failures if shrinking has explained them. Otherwise they are reported as they are.
 func (s *Search) Dismiss(explained bool) {
 	suspects, saved := s.suspects, s.Record.Findings
-	if len(suspects) == 0 {
-		return
+	if s.dropSuspects(0) && !explained {
+		for i := range suspects {
+			s.Report(suspects[i], saved[i].History)
+		}
 	}
-	s.suspects, s.Record.Findings = nil, saved[len(suspects):]
-	s.EditFindings(func(all []check.Finding) []check.Finding { return all[len(suspects):] })
-	for i := 0; i < len(suspects) && !explained; i++ {
-		s.Report(suspects[i], saved[i].History)
+}
+
+// dropSuspects removes the suspected failures, which follow the given number of newer ones. After an interruption they stay, because
+// whatever shrinking has found since then does not count.
+func (s *Search) dropSuspects(newer int) (dropped bool) {
+	end := newer + len(s.suspects)
+	s.suspects = nil
+	if end == newer || harness.Ended() {
+		return false
 	}
+	s.Record.Findings = slices.Concat(s.Record.Findings[:newer], s.Record.Findings[end:])
+	s.EditFindings(func(all []check.Finding) []check.Finding { return slices.Concat(all[:newer], all[end:]) })
+	return true
 }
 
 // Report records a failure, unless one of its kind is recorded already. A failed MUST ends the search, unless it is a known deviation.
 func (s *Search) Report(f check.Finding, history any) {
-	s.Dismiss(true)
 	known, facts := isKnown(&f), f.Observations[0].Facts
 	ends := !known && spec.Default().Get(f.Requirement).Level == spec.Must
 	if ends {
 		s.End(search.Failure)
 	}
-	kind := fmt.Sprint(f.Requirement, facts.Observed, facts.Field, known)
+	kind, saved := fmt.Sprint(f.Requirement, facts.Observed, facts.Field, known), 0
 	switch {
 	case s.reported[kind] && !ends:
 	case known:
 		s.EditFindings(func(all []check.Finding) []check.Finding { return append(all, f) })
 	default:
 		s.save(f, history)
+		saved = 1
 	}
+	s.dropSuspects(saved)
 	s.reported[kind] = true
 }
 

@@ -38,7 +38,8 @@ type execution struct {
 	schedule         *runSchedule // nil unless Target.Scheduled is true
 	milestones       milestones.Log
 	results          []result.Result
-	failedMusts      []spec.ID // failed MUST requirements, except known deviations
+	interimResults   []result.Result // the latest result of each search that is still running
+	failedMusts      []spec.ID       // failed MUST requirements, except known deviations
 	failedComponents []report.EndedProgram
 	leakedResources  environment.Residue // resources leaked in the workers' in-process copies of the implementation
 	saveErr          error               // errors from saving results
@@ -126,7 +127,8 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	} else if err != nil && running.Err() == nil { // so that the report does not pass where the process does not
 		run.Ended = append(run.Ended, report.EndedProgram{Program: "a worker", How: err.Error()})
 	}
-	return report.Build(run, results), errors.Join(err, e.saveErr)
+	// A search keeps its findings even if its worker was stopped.
+	return report.Build(run, append(results, e.interimResults...)), errors.Join(err, e.saveErr)
 }
 
 func (p *Plan) printHeader(run *report.Run) {
@@ -189,8 +191,13 @@ func (e *execution) recordEvent(event result.Event) {
 	if event.Postponed != "" {
 		e.log.Postpone(&text, event.DisplayName(), event.Postponed)
 	}
-	if event.Interim != nil && e.reportDir != nil {
-		e.saveErr = errors.Join(e.saveErr, e.reportDir.Add(event.Interim))
+	if event.Interim != nil || event.Result != nil {
+		e.interimResults = slices.DeleteFunc(e.interimResults, func(r result.Result) bool { return r.Check == event.Check && r.ServiceCIDR == event.ServiceCIDR })
+	}
+	if r := event.Interim; r != nil {
+		if e.interimResults = append(e.interimResults, *r); e.reportDir != nil {
+			e.saveErr = errors.Join(e.saveErr, e.reportDir.Add(r))
+		}
 	}
 	if r := event.Result; r != nil {
 		e.results = append(e.results, *r)

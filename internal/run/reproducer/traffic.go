@@ -229,7 +229,10 @@ func (w *scriptWriter) writeStartPod(pod *transcript.Pod) {
 	if pod.HostNetwork {
 		command = "host_network=true " + command
 	}
-	if pod.Unready || slices.ContainsFunc(w.steps, func(s *step) bool { return s.Pod != nil && s.Pod.Name == pod.Name && s.Pod.Action == transcript.Unready }) {
+	makesUnready := func(s *step) bool {
+		return s.Pod != nil && s.Pod.Name == pod.Name && s.Pod.Action == transcript.Unready
+	}
+	if pod.Unready || slices.ContainsFunc(w.steps, makesUnready) {
 		command = fmt.Sprintf("ready=%t %s", !pod.Unready, command)
 	}
 	w.writeLine("%s", command)

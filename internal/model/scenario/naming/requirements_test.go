@@ -14,7 +14,7 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	list = append(list, "spec.ProxyAffinityTimeoutDefault,"...) // only one check can fail this, and that check declares the requirement separately
+	list = append(list, "spec.ProxyAffinityTimeoutDefault,spec.ProxyHealthCheckPortCloses,"...) // the few checks that can fail these declare them separately
 	const suite, engine = "../../../../suites/proxy/", "../../../engine/"
 	for _, path := range []string{
 		"naming.go", "rules.go", "../oracle/handover.go", "../oracle/judge.go", "../oracle/oracle.go", "../oracle/route.go", "../oracle/session.go", suite + "generated/allfeatures.go",
