@@ -23,7 +23,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// renderVariantMetrics returns the metrics.txt of the run, labeled as if the run had tested the given variant of a project.
+// renderVariantMetrics returns the metrics of the run, labeled as if the run had tested the given variant of a project.
 func renderVariantMetrics(t *testing.T, variant string) []byte {
 	t.Helper()
 	var report map[string]json.RawMessage
@@ -36,7 +36,7 @@ func renderVariantMetrics(t *testing.T, variant string) []byte {
 	if out, err := exec.Command(os.Getenv("CONFORMANCE"), "report", "render", dir, "--format", "metrics").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	data, err = os.ReadFile(filepath.Join(dir, "metrics.txt"))
+	data, err = os.ReadFile(filepath.Join(dir, "metrics.prom"))
 	must(t, err)
 	return data
 }
