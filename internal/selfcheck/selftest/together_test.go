@@ -37,6 +37,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		{"kind", environment.DefaultProxyMode, "external-local-from-inside", externalLocal, []spec.ID{spec.ProxyExternalLocalFromCluster}},
 		{"kind", environment.IPVS, ipvsLikeFaults + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
 		{"kind", environment.IPVS, ipvsLikeFaults + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
+		{"kind", environment.IPVS, ipvsLikeFaults + " affinity-lost-on-change", "proxy-affinity-client-ip: *", []spec.ID{spec.ProxyAffinityClientIP}},
 		{"certificate-16", environment.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
 		{"certificate-16", environment.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*upper band while Services are repeatedly created and deleted", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
 	}
