@@ -91,7 +91,8 @@ func (c Case) Simpler() (simpler []Case) {
 	if c.Options {
 		add(func(s *Case) { s.Options = false })
 	}
-	if c.Obstacle == DryRun && c.Change != requestAllValuesChange && !slices.Contains(dryRunChanges, c.Change) { // a real create keeps its IPs and ports, which would look like a leak
+	// A real create keeps its IPs and ports, which would look like a leak, and dryRunChanges must never be stored.
+	if c.Obstacle == DryRun && c.Change != requestAllValuesChange && !slices.Contains(dryRunChanges, c.Change) {
 		add(func(s *Case) { s.Obstacle = None })
 	}
 	return simpler
