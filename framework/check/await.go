@@ -121,6 +121,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 		return p.outcomes, p.sent, r
 	case within > 0:
 		recordConvergence(what, p.elapsed) // p.elapsed excludes the last poll, which began after the cases had converged
+		noteProxyLatency(p.elapsed)
 	}
 	n.verifyClientsExpectingNoReply(ctx, cases)
 	n.noteServedPaths(cases)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
@@ -56,6 +57,8 @@ type ledger struct {
 	goroutineFailed bool
 	// confirmed is set if an assertion failed before anything disturbed the check or made it inconclusive, so the failure still counts.
 	confirmed bool
+	// proxyLatencies holds how long the proxies took to apply each change that the check waited for.
+	proxyLatencies []time.Duration
 }
 
 // Guarded must wrap the body f of every goroutine in a check. It recovers from a failed assertion, and notes the failure for the check.

@@ -63,6 +63,7 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 		}
 		return len(pending) == 0
 	})
+	noteProxyLatency(clock.Elapsed())
 	switch {
 	case own && r.Met && r.Took >= within/2:
 		Abort("nodes %s took %.1f s to serve a baseline Service; their proxies are too slow for a limit of %s", strings.Join(lagging, ", "), r.Took.Seconds(), within)

@@ -153,7 +153,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 			net.recorder = timeline.NewRecorder(net.virtual)
 			current.recorder = net.recorder
 		}
-		defer func(r *running, shortage func() string) { r.shortage = cmp.Or(r.shortage, shortage()) }(current, host.Meter())
+		r, shortage := current, host.Meter()
+		defer func() { r.shortage = cmp.Or(r.shortage, shortage(r.proxiesKeptUp())) }()
 		body.(TrafficBody)(ctx, net)
 	} else {
 		body.(Body)(ctx, cp)

@@ -2,6 +2,7 @@ package check
 
 import (
 	"testing"
+	"time"
 
 	"github.com/onsi/ginkgo/v2/types"
 
@@ -35,6 +36,25 @@ func TestUnderShortageOnlyAWrongResponseOfTheAPIServerFails(t *testing.T) {
 	} {
 		if got := judgeCheck(t, id, c.check, types.SpecStateFailed); got.Verdict != c.want || c.check.shortage != "" && got.VerdictOn(id) != result.Unknown {
 			t.Errorf("%s: %+v, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestProxiesKeepUpOnlyIfEveryChangeWasPrompt(t *testing.T) {
+	before := harness.Active.MaxWait
+	defer func() { harness.Active.MaxWait = before }()
+	harness.Active.MaxWait = time.Minute
+	for name, c := range map[string]struct {
+		latencies []time.Duration
+		want      bool
+	}{
+		"no change was seen":      {nil, false},
+		"all were prompt":         {[]time.Duration{time.Second, 7 * time.Second}, true},
+		"one was slow":            {[]time.Duration{time.Second, 20 * time.Second}, false},
+		"a plain Service is lost": {[]time.Duration{time.Second, time.Minute}, false},
+	} {
+		if got := (&ledger{proxyLatencies: c.latencies}).proxiesKeptUp(); got != c.want {
+			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
 	}
 }

@@ -397,6 +397,7 @@ func repeatHeld(ctx context.Context, o Options, held *attempts) error {
 				return err
 			}
 		}
+		workers = max(1, workers/2) // the checks themselves may have overloaded the machine
 	}
 	return nil
 }
