@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // shrinkTimePerFinding limits the time spent on shrinking one finding, and shrinkTimePerCheck the time for all findings of a check.
@@ -29,6 +30,14 @@ const maxShrunkScenariosPerRun = 3
 
 func shrinkBudgetSpent() bool {
 	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= maxShrunkScenariosPerRun
+}
+
+// spendShrinkBudget counts a scenario that could not be shrunk in time. Otherwise a machine that is too slow to finish any would shrink
+// in every failing check, which slows it further. A trigger without traits matches no scenario.
+func (d *diagnosis) spendShrinkBudget(f *finding) {
+	if !d.net.Simulated() {
+		check.SharedTriggers(verdict.Trigger{Requirement: f.requirement})
+	}
 }
 
 // shrinkDeadline returns the deadline for shrinking one finding. With a virtual clock, it returns the deadline for the whole check,
@@ -109,7 +118,11 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 	admit := func(current, smaller scenario.Scenario) bool {
 		return d.isWorthTrying(current, smaller) && (!found.dependsOnPinnedBackend || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
 	}
+	hadTime := d.now().Before(deadline)
 	_, f = scenario.Shrink(f.scenario, f, max(1, d.maxBatchSize()/copies), admit, try)
+	if hadTime && !minimal && !d.now().Before(deadline) {
+		d.spendShrinkBudget(&f)
+	}
 	f.passingVariants = passingVariants
 	if higher != nil {
 		started := d.now()

@@ -40,4 +40,7 @@ func TestOnlyTheTriggerIsTakenOutOfAScenario(t *testing.T) {
 	if got := WithoutTrigger(s, []string{"port.number=443", "service.affinity=true"}, always); got != nil {
 		t.Errorf("a scenario with only part of a trigger has the variants %+v", got)
 	}
+	if got := WithoutTrigger(s, nil, always); got != nil {
+		t.Errorf("an empty trigger, which only spends the budget for shrinking, has the variants %+v", got)
+	}
 }
