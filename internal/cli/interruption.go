@@ -35,6 +35,8 @@ const (
 type interruptHandler struct {
 	cancel context.CancelCauseFunc
 	exit   func(code int)
+	// reporting is locked while a report is written. A timeout waits for it, but a second signal does not.
+	reporting sync.Mutex
 
 	mu              sync.Mutex
 	disabled        bool      // true if the running subcommand does its own signal handling
@@ -146,7 +148,18 @@ func (i *interruptHandler) awaitCleanup(deadline time.Time) {
 	for responds != nil && time.Now().Before(deadline) && responds() {
 		time.Sleep(time.Second)
 	}
+	i.reporting.Lock()
+	defer i.reporting.Unlock()
 	i.exitOnTimeout()
+}
+
+// holdTimeout keeps the timeout from ending the process until release is called, which may be more than once.
+func (i *interruptHandler) holdTimeout() (release func()) {
+	if i == nil {
+		return func() {}
+	}
+	i.reporting.Lock()
+	return sync.OnceFunc(i.reporting.Unlock)
 }
 
 // extendCleanupWhile gives the cleanup after a signal up to cleanupTimeout instead of shutdownTimeout, as long as clusterResponds returns true.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"os"
+	"runtime"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -26,6 +28,23 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	i.handleSignal(os.Interrupt, began.Add(duplicateSignalWindow))
 	if len(quits) != 1 || quits[0] != report.ExitUnknown {
 		t.Errorf("after the second signal: quits %v", quits)
+	}
+}
+
+func TestATimeoutWaitsForTheReport(t *testing.T) {
+	exited := make(chan bool, 1)
+	var written atomic.Bool
+	i := &interruptHandler{exit: func(int) { exited <- written.Load() }}
+	release := i.holdTimeout()
+	timedOut := make(chan struct{})
+	i.extendCleanupWhile(func() bool { close(timedOut); return false })
+	go i.awaitCleanup(time.Now().Add(time.Hour))
+	<-timedOut
+	runtime.Gosched()
+	written.Store(true)
+	release()
+	if !<-exited {
+		t.Error("the process exited before its report was written")
 	}
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/schedule"
@@ -41,7 +43,18 @@ func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, open
 	if f.Tier == tierKind || f.keep {
 		signalHandler.extendCleanupWhile(func() bool { return true })
 	}
-	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil
+	release := func() {}
+	return &pipeline.Target{
+		Delegate: func(ctx context.Context, run report.Run) (*report.Report, error) {
+			defer func() { release = signalHandler.holdTimeout() }() // the child processes may have used up the time for the report
+			return clusters.Judge(ctx, run)
+		},
+		Reported: clusters.RemoveParts,
+		Release: func() {
+			release()
+			clusters.Close()
+		},
+	}, nil
 }
 
 // parentOutputTerminal is the value of --parent-output that enables colors.

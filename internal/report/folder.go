@@ -91,9 +91,12 @@ func setAside(d *owned.Dir) error {
 	return d.Check(append([]string{partialFile}, resultFiles...)...)
 }
 
-// clusterLogs lists the directories to which cluster providers export logs. Each has the random name of a cluster that a run created.
+// clusterNamePattern matches the random name of a cluster that a run created.
+var clusterNamePattern = "conformance-" + strings.Repeat("[a-z2-7]", 6) + "-[1-9]*"
+
+// clusterLogs lists the directories to which cluster providers export logs.
 func clusterLogs(dir string) []string {
-	names, _ := fs.Glob(os.DirFS(dir), LogsFolder+"/conformance-"+strings.Repeat("[a-z2-7]", 6)+"-[1-9]*") // the pattern is valid
+	names, _ := fs.Glob(os.DirFS(dir), LogsFolder+"/"+clusterNamePattern) // the pattern is valid
 	return names
 }
 

@@ -4,10 +4,15 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -62,8 +67,26 @@ func openPartial(path string) (*Report, error) {
 		results = append(slices.DeleteFunc(results, func(interim result.Result) bool { return interim.Search != nil && interim.Check == r.Check }), r)
 	}
 	r := Build(run, results)
+	if parts := openClusterParts(filepath.Dir(path), header.Started); len(parts) > 0 {
+		// Prefer a cluster with a data plane, which has the proxy's known deviations.
+		first := parts[max(0, slices.IndexFunc(parts, func(p Part) bool { return p.Report.Candidate.Has(spec.DataPlane) }))].Report
+		run.Expectations = Expectations{Deviations: first.Expectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass}
+		r = Merge(run, parts)
+	}
 	if problems := r.Problems(); len(problems) > 0 {
 		return nil, fmt.Errorf("%s: %w", path, problems[0])
 	}
 	return r, nil
+}
+
+// openClusterParts returns the results that a run keeps in a subdirectory for each of its clusters. It ignores those of earlier runs, and
+// clusters without readable results, such as one that was killed before its first check.
+func openClusterParts(dir string, started time.Time) (parts []Part) {
+	names, _ := fs.Glob(os.DirFS(dir), clusterNamePattern) // the pattern is valid
+	for _, name := range names {
+		if r, err := Open(filepath.Join(dir, name)); err == nil && r.Selection != nil && r.Selection.OfOneCluster && !r.Started.Before(started.Truncate(time.Second)) {
+			parts = append(parts, Part{ServiceCIDR: strings.Join(r.Selection.ServiceCIDRs, ","), Report: r})
+		}
+	}
+	return parts
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -162,6 +163,36 @@ func TestOpenMakesAReportOfPartialResults(t *testing.T) {
 	}
 	if _, err := Open(dir); err == nil || !strings.Contains(err.Error(), "has no run header") {
 		t.Errorf("a file without a beginning: %v", err)
+	}
+}
+
+// A run on kind keeps each cluster's results in a subdirectory until it merges them.
+func TestOpenMergesTheClustersOfAKilledRun(t *testing.T) {
+	dir, started := t.TempDir(), time.Now()
+	keep := func(name string, started time.Time, cidr string, results ...result.Result) {
+		folder, err := OpenFolder(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		run := Run{SuiteVersion: "devel", Started: started, Planned: 2, Candidate: candidate.Description{Tier: "kind"}, Selection: &Selection{Expectations: "published"}}
+		if cidr != "" {
+			run.Candidate.Implementation, run.Selection.OfOneCluster, run.Selection.ServiceCIDRs = "example", true, []string{cidr}
+		}
+		err = folder.Begin(&run)
+		for i := range results {
+			err = errors.Join(err, folder.Add(&results[i]))
+		}
+		if err = errors.Join(err, folder.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	keep("", started, "")
+	keep("conformance-aaaaaa-1", started.Add(-time.Hour), "10.96.0.0/16", resultOf(spec.AllocUnique, "of an earlier run", result.Conformant))
+	keep("conformance-bbbbbb-1", started.Add(time.Minute), "10.96.0.0/24", resultOf(spec.AllocUnique, "x", result.Conformant))
+	keep("conformance-bbbbbb-2", started.Add(time.Minute), "10.96.0.0/20", resultOf(spec.AllocUnique, "x", result.NonConformant))
+	r, err := Open(dir)
+	if err != nil || !r.Interrupted || r.ExitCode() != ExitNonConformant || len(r.Checks) != 2 || r.NotRun != 2 || r.Candidate.Implementation != "example" {
+		t.Errorf("%+v, %v", r, err)
 	}
 }
 

@@ -131,6 +131,11 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	var result *report.Report
 	if target.Delegate != nil {
 		p.suggestNarrowerFocus()
+		if folder != nil {
+			if err := folder.Begin(&run); err != nil {
+				return nil, err
+			}
+		}
 		if result, err = target.Delegate(ctx, run); result != nil && result.Candidate.Implementation != "" {
 			fmt.Fprintln(p.Out, "tested", Title(&result.Candidate, p.Submitter))
 		}
