@@ -59,6 +59,7 @@ func (st *Stage) requirementChooser() *naming.Check {
 func (d *diagnosis) assignRequirement(f finding) (finding, bool) {
 	id := d.requirementChooser().Name(naming.Failure{
 		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.isControl, Repeats: f.earlierFailedRequirement,
+		LostAffinity: f.reportedCase.Facts.Observed == bug.AffinityLost,
 	})
 	f.requirement = cmp.Or(id, f.requirement)
 	return f, id != ""

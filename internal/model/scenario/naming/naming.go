@@ -67,6 +67,8 @@ type Failure struct {
 	Reduction Reduction
 	// Unanswered means that no backend answered. Control means that the probed Service has default settings, and runs only as a baseline.
 	Unanswered, Control bool
+	// LostAffinity means that the right backends answered, but the client did not stay with one.
+	LostAffinity bool
 	// Repeats, if set, is the requirement of an earlier failure that this one repeats, for example because this scenario passes without the settings that caused it.
 	Repeats spec.ID
 }

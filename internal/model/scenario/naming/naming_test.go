@@ -86,3 +86,24 @@ func TestExternalIPsCostNoCoreRequirement(t *testing.T) {
 		}
 	}
 }
+
+func TestLostAffinityIsBlamedOnRecreationOnlyIfShrinkingShowsIt(t *testing.T) {
+	service := scenario.Service{Families: "4", Ports: []scenario.Port{{}}, Affinity: true}
+	state := scenario.State{Services: []scenario.Service{service}, Probes: []scenario.Probe{{From: scenario.FromPod, To: scenario.ToClusterIP}}}
+	check := Check{CanTest: func(spec.ID) bool { return true }}
+	for _, c := range []struct {
+		reduction    Reduction
+		lostAffinity bool
+		want         spec.ID
+	}{
+		{NotShrunk, true, spec.ProxyAffinityClientIP},
+		{Partial, true, spec.ProxyAffinityClientIP},
+		{Minimal, true, spec.ProxyServiceRecreated},
+		{Partial, false, spec.ProxyServiceRecreated},
+	} {
+		f := Failure{Scenario: scenario.Scenario{States: []scenario.State{state}}, Broken: spec.ProxyServiceRecreated, Reduction: c.reduction, LostAffinity: c.lostAffinity}
+		if got := check.Name(f); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

@@ -29,6 +29,7 @@ func (e *failureEvidence) requirementCandidates() []requirementCandidate {
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
 			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // use the check's own requirement: other checks cover basic reachability
 			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
+			{e.LostAffinity && AboutLifecycle(e.Broken) && !e.isMinimal, spec.ProxyAffinityClientIP}, // nothing shows that a new Service would do better
 		},
 		candidatesIf(shrunk && e.History, e.multiStepCandidates),
 		candidatesIf(shrunk && e.service != nil, e.serviceCandidates),
