@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/service-conformance/conformance/fixtures"
@@ -134,8 +135,16 @@ func RunExpectations(c *candidate.Description) (Expectations, error) {
 	return all, errors.Join(err, universalErr)
 }
 
-// publishedList is the embedded list of one implementation.
+// publishedLists caches publishedList by implementation, because rendering a report asks for each failure.
+var publishedLists sync.Map
+
+// publishedList is the embedded list of one implementation. Callers must not change it.
 func publishedList(implementation string) (Expectations, error) {
+	read, _ := publishedLists.LoadOrStore(implementation, sync.OnceValues(func() (Expectations, error) { return readPublishedList(implementation) }))
+	return read.(func() (Expectations, error))()
+}
+
+func readPublishedList(implementation string) (Expectations, error) {
 	name := "expectations/" + path.Base(implementation) + ".yaml"
 	data, err := fs.ReadFile(fixtures.Files, name)
 	if errors.Is(err, fs.ErrNotExist) {
