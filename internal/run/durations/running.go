@@ -56,7 +56,7 @@ func (r *Running) Step(name string, s result.Step, now time.Time) {
 	if s.Wait > 0 {
 		return
 	}
-	if s.Total != c.lastStep.Total || s.Unit != c.lastStep.Unit || s.Done < c.lastStep.Done {
+	if s.Total != c.lastStep.Total || s.Done < c.lastStep.Done { // not the unit, which a search varies to say what it has covered
 		c.firstStep, c.firstStepAt, c.progressReportCount = s, now, 0
 	}
 	c.lastStep, c.progressReportCount = s, c.progressReportCount+1

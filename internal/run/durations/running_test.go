@@ -70,3 +70,14 @@ func TestTheEstimateIncludesALastLongWait(t *testing.T) {
 		t.Errorf("got %s, want 2m20s", got)
 	}
 }
+
+func TestTheTimeLeftOfASearchIgnoresItsChangingText(t *testing.T) {
+	start, running := time.Now(), &Running{}
+	running.Start("search", time.Second, start)
+	for second := 1; second <= 60; second++ {
+		running.Step("search", result.Step{Done: second, Total: 1800, Unit: fmt.Sprintf("s, %d histories", second)}, start.Add(time.Duration(second)*time.Second))
+	}
+	if left := TimeLeft(time.Second, 0, time.Minute, start.Add(time.Minute), running).Round(time.Minute); left != 29*time.Minute {
+		t.Errorf("%s left, want 29 minutes", left)
+	}
+}
