@@ -91,7 +91,8 @@ func Items(s runner.Selection) (items []Item) {
 	own := strings.Join(s.ServiceCIDRs, "")
 	for d, cidr := range s.Each() {
 		defines := slices.ContainsFunc(sixbehaviors.All(), func(b sixbehaviors.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
-		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != harness.OtherServer || cidr == smallestBandedCIDR)}
+		long := d.Slow || d.Search != "" // a search takes the whole run, so nothing may wait for it
+		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !long && (d.SharingOn(cidr, own) != harness.OtherServer || cidr == smallestBandedCIDR)}
 		item.Serial = d.SerialOn(cidr, own)
 		if d.SharingOn(cidr, own) == harness.OtherServer {
 			_, nodePorts := d.Ranges()
