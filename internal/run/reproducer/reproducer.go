@@ -63,7 +63,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 func planFor(ctx context.Context, t *transcript.Transcript, message, version string, facts ...bug.Facts) (*plan, error) {
 	switch {
 	case t == nil:
-		return nil, noScriptErrorf("the report has no transcript of the check; it may come from an earlier release")
+		return nil, noScriptErrorf("the report has no usable transcript of the check; if it comes from an earlier release, run the check again")
 	case t.Obstacle != "":
 		return nil, noScriptErrorf("%s", t.Obstacle)
 	}
