@@ -6,18 +6,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"net/netip"
-	"os"
-	"os/exec"
 	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/vishvananda/netlink"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
 
 	"golang.org/x/sys/unix"
 )
@@ -59,26 +54,7 @@ func TestFragmentsAreOneDatagram(t *testing.T) {
 }
 
 func TestReversedFragmentsFitThePath(t *testing.T) {
-	const inside = "TRAFFIC_TEST_IN_NAMESPACE"
-	if os.Getenv(inside) == "" {
-		run := func(pattern string) ([]byte, error) {
-			cmd := exec.CommandContext(t.Context(), "/proc/self/exe", "-test.run="+pattern)
-			cmd.Env = append(os.Environ(), inside+"=1")
-			cmd.SysProcAttr = &syscall.SysProcAttr{
-				Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNET,
-				UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
-			}
-			return cmd.CombinedOutput()
-		}
-		_, err := run("^$")
-		prerequisite.Require(t, err)
-		out, err := run("^" + t.Name() + "$")
-		if bytes.Contains(out, []byte(syscall.EPERM.Error())) { // AppArmor can allow the namespace but deny its capabilities
-			prerequisite.Require(t, fmt.Errorf("configure a network namespace: %w", syscall.EPERM))
-		}
-		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+	if !inNetworkNamespace(t) {
 		return
 	}
 	lo := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}

@@ -151,12 +151,9 @@ func TestUnreachable(t *testing.T) {
 			t.Errorf("outcomes %+v", os)
 		}
 	}
-	if got := classifyError(connectError{networkError{unix.EINVAL}}); got != candidate.Unreachable {
-		t.Errorf("a blackhole route is %s", got)
-	}
 	for errno, result := range map[unix.Errno]candidate.Result{
 		unix.EHOSTUNREACH: candidate.Unreachable, unix.EACCES: candidate.Unreachable, unix.ENOPROTOOPT: candidate.Unreachable,
-		unix.ETIMEDOUT: candidate.Dropped, unix.EADDRNOTAVAIL: candidate.Broken, unix.EINVAL: candidate.Broken,
+		unix.ETIMEDOUT: candidate.Dropped, unix.EADDRNOTAVAIL: candidate.Broken, unix.EINVAL: candidate.Unreachable,
 	} {
 		if got := classifyError(fmt.Errorf("connect: %w", networkError{errno})); got != result {
 			t.Errorf("%v of the network is %s, want %s", errno, got, result)

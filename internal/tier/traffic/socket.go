@@ -442,9 +442,6 @@ func classifyError(err error) candidate.Result {
 		return candidate.Reset
 	case !errors.As(err, &netErr):
 		return candidate.Broken
-	// A blackhole route gives EINVAL (fib_props in Linux's net/ipv4/fib_semantics.c). Calico has one for the pod IPs that a node no longer uses.
-	case netErr.errno == unix.EINVAL && errors.As(err, new(connectError)):
-		return candidate.Unreachable
 	}
 	switch netErr.errno {
 	case unix.ECONNREFUSED:
@@ -457,6 +454,10 @@ func classifyError(err error) candidate.Result {
 		return candidate.TooBig
 	// These errors come from ICMP (Linux's net/ipv4/icmp.c, net/ipv6/icmp.c), from unreachable or prohibit routes, and from filters on connect.
 	case unix.EHOSTUNREACH, unix.ENETUNREACH, unix.EACCES, unix.EPERM, unix.EHOSTDOWN, unix.ENONET, unix.ENOPROTOOPT, unix.EPROTO:
+		return candidate.Unreachable
+	// A blackhole route gives EINVAL (fib_props in Linux's net/ipv4/fib_semantics.c), also to a send or a connection that is under way.
+	// Calico has one for the pod IPs that a node no longer uses.
+	case unix.EINVAL:
 		return candidate.Unreachable
 	}
 	return candidate.Broken
