@@ -168,16 +168,16 @@ func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 	podPatch := trafficTranscript("", transcript.Probe{To: "10.96.7.7:80"})
 	podPatch.Steps[2] = requestStep("PATCH", "/api/v1/namespaces/"+testNamespace+"/pods/client", `{"spec":{"containers":[{"image":"other"}]}}`, 200, `{"spec":{"clusterIP":"10.96.7.7"}}`)
 	for reason, recording := range map[string]*transcript.Transcript{
-		"no transcript":     nil,
-		"restarts":          {Obstacle: "the check restarts the API server"},
-		"race":              newTranscript("10.96.0.0/16", "", concurrent),
-		"does not always":   newTranscript("10.96.0.0/29", "", createStep("a", "", "10.96.0.2"), createStep("b", `"clusterIP":"10.96.0.3",`, "10.96.0.3"), expectRejection(createStep("c", `"clusterIP":"10.96.0.4",`, "10.96.0.4"))),
-		"statistics":        newTranscript("10.96.0.0/24", "", createStepsForAddresses(20, 21, 22)...),
-		"may not":           newTranscript("10.96.0.0/16", "", foreign, expectRejection(createStep("a", `"type":"Odd",`, "10.96.7.7"))),
-		"malformed":         newTranscript("10.96.0.0/16", "", injected),
-		"is malformed":      trafficTranscript("", transcript.Probe{To: "10.96.7.7:80", Path: "/$(id)"}),
-		"PATCH":             podPatch,
-		"only this cluster": trafficTranscript("", transcript.Probe{To: "192.0.2.1:80"}),
+		"run the check again": nil,
+		"restarts":            {Obstacle: "the check restarts the API server"},
+		"race":                newTranscript("10.96.0.0/16", "", concurrent),
+		"does not always":     newTranscript("10.96.0.0/29", "", createStep("a", "", "10.96.0.2"), createStep("b", `"clusterIP":"10.96.0.3",`, "10.96.0.3"), expectRejection(createStep("c", `"clusterIP":"10.96.0.4",`, "10.96.0.4"))),
+		"statistics":          newTranscript("10.96.0.0/24", "", createStepsForAddresses(20, 21, 22)...),
+		"may not":             newTranscript("10.96.0.0/16", "", foreign, expectRejection(createStep("a", `"type":"Odd",`, "10.96.7.7"))),
+		"malformed":           newTranscript("10.96.0.0/16", "", injected),
+		"is malformed":        trafficTranscript("", transcript.Probe{To: "10.96.7.7:80", Path: "/$(id)"}),
+		"PATCH":               podPatch,
+		"only this cluster":   trafficTranscript("", transcript.Probe{To: "192.0.2.1:80"}),
 	} {
 		_, err := planFor(t.Context(), recording, "the addresses are in ascending order", "")
 		if none, ok := errors.AsType[*NoScriptError](err); !ok || !strings.Contains(none.Reason, reason) {
