@@ -369,9 +369,6 @@ linters:
       # The name of what a check makes is said where it is used.
       - linters: [unparam]
         text: always receives
-      # The type of a table of handlers fixes their results. Version 2.12, which CI may use, does not see that.
-      - linters: [unparam]
-        text: init\$\d+ - result
       # The core/v1 Endpoints that the project serves and watches are deprecated, and part of the specification all the same.
       - linters: [staticcheck]
         text: "SA1019: .*v1\\.Endpoint(s|Subset) is deprecated"

@@ -1,4 +1,4 @@
-# Everything here needs Go 1.26 and make, and downloads only Go modules and the lab's release binaries. `make help` lists the targets.
+# Everything here needs Go 1.27 and make, and downloads only Go modules and the lab's release binaries. `make help` lists the targets.
 BIN        := bin/conformance
 REPORT_DIR ?= conformance-report
 # FLAGS go to the program that a target runs, such as: make lab FLAGS=--quick

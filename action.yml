@@ -56,7 +56,7 @@ runs:
     - uses: actions/setup-go@v6
       if: ${{ steps.go.outputs.missing == 'true' }}
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         check-latest: true
         cache: false
     - name: restore GOTOOLCHAIN

@@ -20,7 +20,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: hack/prepare-runner.sh lab kind
@@ -61,7 +61,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make selftest FLAGS=--shard=${{ matrix.shard }}/4
@@ -79,7 +79,7 @@ jobs:
           fetch-depth: 0 # the number of commits is the seed
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make selftest FLAGS="--complete --quick --seed ${{ github.run_number }} --shard ${{ matrix.shard }}/4"

@@ -44,7 +44,7 @@ jobs:
           fetch-depth: 0 # samples rotate with the number of commits
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - if: ${{ matrix.step != 'kind-quick' }}

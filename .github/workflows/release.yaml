@@ -18,7 +18,7 @@ jobs:
           fetch-depth: 0 # the version is the tag
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make release

@@ -29,6 +29,7 @@ func TestAFailedAssertionIsRecordedAsDataAndKeepsItsMessage(t *testing.T) {
 		{of(Field(svc, "spec.ports[%d].port", 0)), gomega.Equal(int32(65535)), nil, [3]string{"spec.ports[0].port of Service web", "65535", "80"}},
 		{of(Field(svc, "spec.loadBalancerClass")), gomega.HaveValue(gomega.Equal("a")), []any{"after an update"},
 			[3]string{"spec.loadBalancerClass of Service web (after an update)", "a", "not set"}},
+		{of(Field(svc, "spec.ports")), gomega.HaveLen(gomega.BeNumerically(">", 1)), nil, [3]string{"spec.ports of Service web", "a value that satisfies HaveLen", "1 entry: [{port: 80, targetPort: http}]"}},
 		{of(Field(svc, "spec.ports")), gomega.HaveLen(2), nil, [3]string{"spec.ports of Service web", "2 entries", "1 entry: [{port: 80, targetPort: http}]"}},
 		{of(Field(svc, "spec")), gomega.Equal(corev1.ServiceSpec{Type: "NodePort", Ports: svc.Spec.Ports}), nil,
 			[3]string{"spec of Service web", "clusterIP: not set", "clusterIP: 10.0.0.9"}},

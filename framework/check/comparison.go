@@ -256,10 +256,14 @@ func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	case *matchers.BeTemporallyMatcher:
 		return comparatorWords[m.Comparator][side] + valueText(m.CompareTo)
 	case *matchers.HaveLenMatcher:
-		if v.Kind() == reflect.String {
-			return fmt.Sprintf("%s%d characters", not, m.Count)
+		count, ok := m.Count.(int)
+		if !ok {
+			break // the length has a matcher of its own
 		}
-		return not + entryCountText(m.Count)
+		if v.Kind() == reflect.String {
+			return fmt.Sprintf("%s%d characters", not, count)
+		}
+		return not + entryCountText(count)
 	case *matchers.ConsistOfMatcher:
 		return not + list(m.Elements) + " in any order"
 	case *matchers.HaveExactElementsMatcher:

@@ -129,8 +129,8 @@ func wrongValueKind(v reflect.Value, m types.GomegaMatcher, want bool) string {
 	case *matchers.ContainElementMatcher, *matchers.ContainElementsMatcher, *matchers.HaveKeyMatcher:
 		return either(want, bug.Missing, bug.Unexpected)
 	case *matchers.HaveLenMatcher:
-		if list && want {
-			return either(v.Len() > m.Count, bug.Unexpected, bug.Missing)
+		if count, ok := m.Count.(int); ok && list && want {
+			return either(v.Len() > count, bug.Unexpected, bug.Missing)
 		}
 	}
 	return either(!v.IsValid() || (list || v.Kind() == reflect.String) && v.Len() == 0, bug.Missing, bug.WrongValue)

@@ -37,7 +37,7 @@ func TestCompileCachesBySource(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("GOOS", "darwin")
 	t.Setenv("GOFLAGS", "-buildmode=pie")
-	source := fstest.MapFS{"go.mod": {Data: []byte("module example\n\ngo 1.26\n")}, "cmd/conformance-agent/main.go": {Data: []byte("package main\nfunc main() {}\n")}}
+	source := fstest.MapFS{"go.mod": {Data: []byte("module example\n\ngo 1.27\n")}, "cmd/conformance-agent/main.go": {Data: []byte("package main\nfunc main() {}\n")}}
 	for _, run := range []string{"first run", "second run, without Go"} {
 		path, err := compile(t.Context(), source, t.TempDir(), runtime.GOARCH, io.Discard)
 		if err == nil {

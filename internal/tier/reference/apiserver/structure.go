@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/structured-merge-diff/v6/schema"
+	"sigs.k8s.io/structured-merge-diff/v7/schema"
 )
 
 // applySchemaRoots returns the root types of the server-side apply schema: the served kinds and DeleteOptions, which OpenAPI also lists.

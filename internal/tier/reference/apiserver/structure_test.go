@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"k8s.io/client-go/applyconfigurations"
-	"sigs.k8s.io/structured-merge-diff/v6/schema"
+	"sigs.k8s.io/structured-merge-diff/v7/schema"
 )
 
 // TestStructureIsThatOfClientGo compares the fields, merge rules and defaults of every type in the apply schema with client-go's. No

@@ -6,7 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/structured-merge-diff/v6/schema"
+	"sigs.k8s.io/structured-merge-diff/v7/schema"
 )
 
 // This file lists the server-side apply markers (such as +listType) that reflection cannot read from the Go types. Tests fail if an
@@ -42,19 +42,18 @@ var mergeRules = map[reflect.Type]map[string]mergeRule{
 		"nodeSelector":              atomicMergeRule,
 		"topologySpreadConstraints": keyedMergeRule("topologyKey", "whenUnsatisfiable"),
 	},
-	reflect.TypeFor[corev1.PodVolumeHealth](): {"healthConditions": keyedMergeRule("status", "reason")},
 	// Apply and strategic merge patch treat the following lists differently. Apply replaces hostIPs and merges the rest; a patch does the opposite.
 	reflect.TypeFor[corev1.PodStatus](): {
-		"hostIPs":      atomicMergeRule,
-		"volumeHealth": keyedMergeRule("name"),
+		"hostIPs":                       atomicMergeRule,
+		"extraNodeAllocatableResources": keyedMergeRule("containerName"),
 	},
-	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": setListMergeRule},
-	reflect.TypeFor[corev1.NodeAllocatableResourceClaimStatus](): {"containers": setListMergeRule},
-	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():            {"disableResizePreemption": setListMergeRule},
-	reflect.TypeFor[corev1.ResourceRequirements]():               {"claims": keyedMergeRule("name")},
-	reflect.TypeFor[corev1.ResourceStatus]():                     {"resources": keyedMergeRule("resourceID")},
-	reflect.TypeFor[corev1.VolumeMount]():                        {"bindMountOptions": setListMergeRule},
-	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": setListMergeRule},
+	reflect.TypeFor[corev1.VolumeHealthStatus]():              {"healthConditions": keyedMergeRule("status", "reason")},
+	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes](): {"values": setListMergeRule},
+	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():         {"disableResizePreemption": setListMergeRule},
+	reflect.TypeFor[corev1.ResourceRequirements]():            {"claims": keyedMergeRule("name")},
+	reflect.TypeFor[corev1.ResourceStatus]():                  {"resources": keyedMergeRule("resourceID")},
+	reflect.TypeFor[corev1.VolumeMount]():                     {"bindMountOptions": setListMergeRule},
+	reflect.TypeFor[discoveryv1.Endpoint]():                   {"addresses": setListMergeRule},
 }
 
 // atomicStructs are the structs that one field manager owns as a whole, such as references and selectors.
@@ -62,6 +61,7 @@ var atomicStructs = []reflect.Type{
 	reflect.TypeFor[corev1.ConfigMapKeySelector](),
 	reflect.TypeFor[corev1.EndpointAddress](),
 	reflect.TypeFor[corev1.EndpointPort](),
+	reflect.TypeFor[corev1.EventSeries](),
 	reflect.TypeFor[corev1.EvictionResponder](),
 	reflect.TypeFor[corev1.FileKeySelector](),
 	reflect.TypeFor[corev1.LocalObjectReference](),
