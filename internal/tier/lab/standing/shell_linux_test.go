@@ -151,9 +151,9 @@ func TestAShellThatCannotBeOpenedSaysWhy(t *testing.T) {
 	}
 	for want, args := range map[string][]string{
 		`no node or pod is named "nope"; choose from`: {"nope"},
-		"no longer exists":                            {"gone"},
-		"no-such not found":                           {"p", "no-such"},
-		"run the program: exec f":                     {"p", filepath.Join(r.Dir, "no-program")},
+		"no longer exists":        {"gone"},
+		"no-such not found":       {"p", "no-such"},
+		"run the program: exec f": {"p", filepath.Join(r.Dir, "no-program")},
 	} {
 		if out, errs, code := runLabShell(t, dir, args...); code != 64 || out != "" || !strings.Contains(errs, want) || strings.Count(errs, "\n") != 1 {
 			t.Errorf("%v: %q, exit code %d; want a line with %q", args, errs, code, want)
