@@ -3,7 +3,7 @@
 # axe-core, which looks for what keeps people out. SCREENSHOTS names a folder to put pictures into.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-axe_version=4.10.3
+axe_version=4.14.2
 folder=$(mkdir -p "${1:-conformance-report/pages}" && cd "${1:-conformance-report/pages}" && pwd)
 if [ ! -f "$folder/package/axe.min.js" ]; then
   (cd "$folder" && npm pack --silent "axe-core@$axe_version" && tar xzf "axe-core-$axe_version.tgz")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
@@ -46,11 +47,11 @@ func dirFromEnv(t *testing.T, variable string) string {
 var chromium context.Context
 
 func TestMain(m *testing.M) {
-	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute))
+	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.StartTimeout(time.Minute))
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	var end context.CancelFunc
 	chromium, end = chromedp.NewContext(allocator)
-	if err := chromedp.Run(chromium); err != nil {
+	if err := chromedp.Do(chromium); err != nil {
 		fmt.Fprintln(os.Stderr, "start Chromium, which must be installed:", err)
 		os.Exit(1)
 	}
@@ -74,24 +75,28 @@ func openPage(t *testing.T, ctx context.Context, v view, url string) (requests, 
 	t.Helper()
 	var mu sync.Mutex
 	var asked, wrong []string
-	chromedp.ListenTarget(ctx, func(event any) {
+	// Unlike chromedp.Events, Listen delivers each event before any later command returns.
+	err := chromedp.Listen(ctx, func(event any) {
 		mu.Lock()
 		defer mu.Unlock()
 		switch e := event.(type) {
 		case *network.EventRequestWillBeSent:
 			asked = append(asked, e.Request.URL)
 		case *runtime.EventExceptionThrown:
-			wrong = append(wrong, e.ExceptionDetails.Error())
+			wrong = append(wrong, (&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error())
 		case *log.EventEntryAdded:
-			if e.Entry.Level == log.LevelError || e.Entry.Level == log.LevelWarning {
+			if e.Entry.Level == log.EntryLevelError || e.Entry.Level == log.EntryLevelWarning {
 				wrong = append(wrong, e.Entry.Text)
 			}
 		}
 	})
-	err := chromedp.Run(ctx, network.Enable(), log.Enable(), chromedp.EmulateViewport(v.width, v.height),
-		emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: v.scheme}}),
-		chromedp.Navigate(url), chromedp.WaitReady("body"))
 	if err != nil {
+		t.Fatal(err)
+	}
+	call(t, ctx, network.Enable, network.EnableParams{})
+	call(t, ctx, log.Enable, cdp.Empty{})
+	call(t, ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: v.scheme}}})
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(v.width, v.height), chromedp.Navigate(url), chromedp.WaitReady("body")); err != nil {
 		t.Fatal(err)
 	}
 	copied := func(all *[]string) func() []string {
@@ -100,9 +105,20 @@ func openPage(t *testing.T, ctx context.Context, v view, url string) (requests, 
 	return copied(&asked), copied(&wrong)
 }
 
-func evaluate[T any](t *testing.T, ctx context.Context, script string) (value T) {
+// call sends a DevTools Protocol command to the tab and returns its result.
+func call[P, R any](t *testing.T, ctx context.Context, command cdp.Command[P, R], params P) R {
 	t.Helper()
-	if err := chromedp.Run(ctx, chromedp.Evaluate(script, &value)); err != nil {
+	result, err := chromedp.Call(ctx, command, params)
+	if err != nil {
+		t.Fatalf("%s: %v", command.Method, err)
+	}
+	return result
+}
+
+func evaluate[T any](t *testing.T, ctx context.Context, script string, options ...chromedp.EvaluateOption) T {
+	t.Helper()
+	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](script, options...))
+	if err != nil {
 		t.Fatalf("%s: %v", script, err)
 	}
 	return value
@@ -115,14 +131,8 @@ func screenshot(t *testing.T, ctx context.Context, name string, v view) {
 	if dir == "" {
 		return
 	}
-	err := chromedp.Run(ctx, chromedp.ActionFunc(func(ctx context.Context) error {
-		picture, err := page.CaptureScreenshot().WithFormat(page.CaptureScreenshotFormatWebp).WithQuality(70).Do(ctx)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(filepath.Join(dir, name+"-"+v.name+".webp"), picture, 0o644)
-	}))
-	if err != nil {
+	picture := call(t, ctx, page.CaptureScreenshot, page.CaptureScreenshotParams{Format: page.CaptureScreenshotFormatWebp, Quality: new(int64(70))})
+	if err := os.WriteFile(filepath.Join(dir, name+"-"+v.name+".webp"), picture.Data, 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -214,12 +224,12 @@ func TestFiltersAreInTheAddress(t *testing.T) {
 		t.Errorf("the address shows %d requirements elsewhere, %d here", n, both)
 	}
 	evaluate[bool](t, ctx, "(document.querySelector('button[type=reset]').click(), true)")
-	if err := chromedp.Run(ctx, chromedp.Poll("document.querySelectorAll('.req:not([hidden])').length == "+fmt.Sprint(all), nil)); err != nil {
+	if err := chromedp.Do(ctx, chromedp.Poll[chromedp.Void]("document.querySelectorAll('.req:not([hidden])').length == "+fmt.Sprint(all))); err != nil {
 		t.Errorf("after Clear: %v", err)
 	}
 	// A link to a requirement opens it.
 	evaluate[bool](t, ctx, "(location.hash = '#alloc-upper-band-first', true)")
-	if err := chromedp.Run(ctx, chromedp.Poll("document.getElementById('alloc-upper-band-first').open", nil), chromedp.WaitVisible("#alloc-upper-band-first svg.bands")); err != nil {
+	if err := chromedp.Do(ctx, chromedp.Poll[chromedp.Void]("document.getElementById('alloc-upper-band-first').open"), chromedp.WaitVisible("#alloc-upper-band-first svg.bands")); err != nil {
 		t.Errorf("a link to a requirement: %v", err)
 	}
 	if all := wrong(); len(all) > 0 {
@@ -264,11 +274,7 @@ func checkAccessibility(t *testing.T, ctx context.Context) {
 		t.Fatal(err)
 	}
 	evaluate[any](t, ctx, string(axe)+"; true")
-	var found string
-	if err := chromedp.Run(ctx, chromedp.Evaluate("axe.run().then(r => JSON.stringify(r.violations.map(v => ({id: v.id, impact: v.impact, help: v.help, nodes: v.nodes.slice(0, 3).map(n => n.html)}))))", &found,
-		func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) })); err != nil {
-		t.Fatal(err)
-	}
+	found := evaluate[string](t, ctx, "axe.run().then(r => JSON.stringify(r.violations.map(v => ({id: v.id, impact: v.impact, help: v.help, nodes: v.nodes.slice(0, 3).map(n => n.html)}))))", chromedp.EvalAwaitPromise)
 	var violations []struct {
 		ID, Impact, Help string
 		Nodes            []string
@@ -390,7 +396,7 @@ func TestTimelinesFitTheScreenAndKeepTheSizeOfTheirText(t *testing.T) {
 			ctx := newTab(t)
 			_, wrong := openPage(t, ctx, v, reportURLs(t)["conformant"])
 			isolateRequirement(t, ctx, id)
-			if err := chromedp.Run(ctx, chromedp.WaitVisible("#"+id+" .timeline > svg")); err != nil {
+			if err := chromedp.Do(ctx, chromedp.WaitVisible("#"+id+" .timeline > svg")); err != nil {
 				t.Fatal(err)
 			}
 			if wide := evaluate[int64](t, ctx, "document.documentElement.scrollWidth"); wide > v.width {

@@ -8,7 +8,6 @@ import (
 	"unicode"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/chromedp"
 )
 
 // jenkinsPolicy is the Content-Security-Policy with which Jenkins serves artifacts by default.
@@ -51,9 +50,7 @@ func TestPagesAreReadableWithoutStyleOrScript(t *testing.T) {
 func TestPrintOmitsWhatPassedAndKeepsEveryFailure(t *testing.T) {
 	ctx := newTab(t)
 	openPage(t, ctx, views[0], reportURLs(t)["faulty"])
-	if err := chromedp.Run(ctx, emulation.SetEmulatedMedia().WithMedia("print")); err != nil {
-		t.Fatal(err)
-	}
+	call(t, ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: "print"})
 	for selector, want := range map[string]bool{".failure": true, ".reach .wrong": true, ".in-print": true, ".req[data-verdict=non-conformant]": true, ".req[data-verdict=conformant]": false, ".filters": false} {
 		if got := evaluate[bool](t, ctx, "document.querySelector('"+selector+"').checkVisibility()"); got != want {
 			t.Errorf("%s is printed: %v", selector, got)

@@ -72,7 +72,7 @@ func TestTheSiteFindsRequirementsAndSpeaksThreeLanguages(t *testing.T) {
 		t.Errorf("the address shows %d requirements elsewhere, %d here", n, some)
 	}
 	evaluate[bool](t, ctx, "(document.querySelector('.row:not([hidden]) a').click(), true)")
-	if err := chromedp.Run(ctx, chromedp.WaitVisible("#h-verdicts")); err != nil {
+	if err := chromedp.Do(ctx, chromedp.WaitVisible("#h-verdicts")); err != nil {
 		t.Fatalf("the link to a requirement: %v", err)
 	}
 	evaluate[bool](t, ctx, `(() => { const f = document.getElementById('language'); f.value = 'zh'; f.dispatchEvent(new Event('change', {bubbles: true})); return true })()`)
