@@ -44,7 +44,9 @@ linters:
         - G704 # a run dials what its user names
         - G705 # text/plain is no page
     modernize:
-      disable: [stringsbuilder] # a few short pieces read better as a sum
+      disable:
+        - embedlit # literals name the embedded type, such as ObjectMeta, as those in Kubernetes do
+        - stringsbuilder # a few short pieces read better as a sum
     depguard:
       # A longer path wins over a shorter one.
       rules:
@@ -369,9 +371,16 @@ linters:
       # The name of what a check makes is said where it is used.
       - linters: [unparam]
         text: always receives
-      # The core/v1 Endpoints that the project serves and watches are deprecated, and part of the specification all the same.
+      # These parts of the API are deprecated, and part of the specification all the same.
       - linters: [staticcheck]
-        text: "SA1019: .*v1\\.Endpoint(s|Subset) is deprecated"
+        text: "SA1019: .*v1\\.(Endpoint(s|Subset)|ServiceSpec\\)\\.LoadBalancerIP|ServiceTrafficDistributionPreferClose|PodUnknown) is deprecated"
+      # A fault ignores an error on purpose.
+      - path: internal/tier/reference/.*/faults_
+        linters: [nilerr]
+      # These URL paths consist of the name of a stored Service, or of constants and a parsed version.
+      - path: framework/check/repairrace\.go|internal/tier/lab/programs/(fetch|published)\.go
+        linters: [gosec]
+        text: G125
       # A function that is called twice is compared with itself on purpose.
       - path: _test\.go
         linters: [staticcheck]

@@ -12,7 +12,7 @@ help() {
   local out
   out=$(bin/conformance "$@" --help all)
   printf '%s\n' "$out" | sed '/^Examples:/,/^$/d; /^Usage:/,/^$/d; /^Use "/d; s/^[A-Z][A-Za-z ,-]*:$//' |
-    sed -E 's/^ +(-[a-z], )?--[a-z-]+( [a-zA-Z]+(\[[^]]*\])?)? +(.*)/\n- \4/; s/^  [a-z0-9-]+ +(.*)/\n- \1/' >"$texts/$(IFS=-; echo "help${*:+-}$*").md"
+    sed -E 's/^ +(-[a-z], )?--[a-z-]+( [a-zA-Z]+)?(\[[^]]*\])? +(.*)/\n- \4/; s/^  [a-z0-9-]+ +(.*)/\n- \1/' >"$texts/$(IFS=-; echo "help${*:+-}$*").md"
   local command
   while read -r command; do help "$@" "$command"; done < <(printf '%s\n' "$out" |
     sed -n '/^[A-Za-z ]*Commands[a-z ]*:$/,/^$/s/^  \([a-z-]*\) .*/\1/p' | grep -vE '^(help|completion)$')

@@ -139,11 +139,11 @@ func descendantPIDs(ancestorPID int, name string) (pids []int) {
 
 func parseStat(text string) (pid, parent int, name string, ok bool) {
 	before, after, found := strings.Cut(text, " (")
-	end := strings.LastIndex(after, ") ")
-	if !found || end < 0 {
+	name, rest, closed := strings.CutLast(after, ") ")
+	if !found || !closed {
 		return 0, 0, "", false
 	}
-	fields := strings.Fields(after[end+2:])
+	fields := strings.Fields(rest)
 	if len(fields) < 2 {
 		return 0, 0, "", false
 	}
@@ -152,7 +152,7 @@ func parseStat(text string) (pid, parent int, name string, ok bool) {
 		return 0, 0, "", false
 	}
 	parent, err = strconv.Atoi(fields[1])
-	return pid, parent, after[:end], err == nil
+	return pid, parent, name, err == nil
 }
 
 // smallDiskSize is the size of the tmpfs for the run's temporary files. etcd alone takes 130 MiB at startup.

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -78,7 +79,7 @@ func (f *policyFlags) parse() error {
 		{"toleration", f.tolerations, f.addToleration},
 		{"image-pull-secret", f.pullSecrets, f.addPullSecret},
 		{"pod-resources", f.resources, f.setResource},
-		{"namespace-label", f.namespaceLabels, keyValueParser(f.metadata.NamespaceLabels, validation.IsValidLabelValue)},
+		{"namespace-label", f.namespaceLabels, keyValueParser(f.metadata.NamespaceLabels, content.IsLabelValue)},
 		{"namespace-annotation", f.namespaceAnnotations, keyValueParser(f.metadata.NamespaceAnnotations, func(string) []string { return nil })},
 		{"object-label", f.objectLabels, f.addObjectLabel},
 	} {
@@ -136,7 +137,7 @@ func keyValueParser(to map[string]string, validateValue func(string) []string) f
 			return errors.New("the run sets the keys with this prefix itself")
 		}
 		to[key] = value
-		return firstValidationError(validation.IsQualifiedName(key), validateValue(value))
+		return firstValidationError(content.IsLabelKey(key), validateValue(value))
 	}
 }
 
@@ -146,7 +147,7 @@ func (f *policyFlags) addObjectLabel(text string) error {
 			return errors.New("this label changes how Services behave, so the checks set it themselves")
 		}
 	}
-	return keyValueParser(f.metadata.ObjectLabels, validation.IsValidLabelValue)(text)
+	return keyValueParser(f.metadata.ObjectLabels, content.IsLabelValue)(text)
 }
 
 func (f *policyFlags) addToleration(text string) error {
@@ -160,7 +161,7 @@ func (f *policyFlags) addToleration(text string) error {
 		return errors.New("the effect must be NoSchedule, PreferNoSchedule or NoExecute")
 	}
 	f.podOptions.Tolerations = append(f.podOptions.Tolerations, t)
-	return firstValidationError(validation.IsQualifiedName(key), validation.IsValidLabelValue(value))
+	return firstValidationError(content.IsLabelKey(key), content.IsLabelValue(value))
 }
 
 func (f *policyFlags) addPullSecret(text string) error {

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,12 +25,4 @@ func rejectArguments(cmd *cobra.Command, args []string) error {
 		}
 	}
 	return fmt.Errorf("%s has no command %q; available commands: %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
-}
-
-// parseErrorPrefix matches the prefix that strconv and time put before the reason for a parse error.
-var parseErrorPrefix = regexp.MustCompile(`strconv\.\w+: parsing "(?:[^"\\]|\\.)*": |time: `)
-
-// simplifyFlagError removes the names of Go packages and functions from a flag error.
-func simplifyFlagError(_ *cobra.Command, err error) error {
-	return errors.New(parseErrorPrefix.ReplaceAllString(err.Error(), ""))
 }

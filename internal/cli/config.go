@@ -51,7 +51,7 @@ func (f *runFlags) readConfig() error {
 			f.appliedConfig, err = f.optionTable.ApplyFile(f.flagSet, f.configFile, data)
 		}
 		if err != nil {
-			return usage("--config: %w", simplifyFlagError(nil, err))
+			return usage("--config: %w", err)
 		}
 	}
 	// The path of the signing key is private, so it is not recorded.

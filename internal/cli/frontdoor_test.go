@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,8 +51,8 @@ func TestTheHelpIsShortAndEveryFlagIsInATopic(t *testing.T) {
 		topics += runInProcess(t, "run", "--help", topic.name)
 	}
 	for _, o := range parsedFlags(t).optionTable {
-		row := "\n      --" + o.Name + " "
-		if shown := o.Traits&options.Internal == 0; strings.Contains(topics, row) != shown || strings.Contains(all, row) != shown {
+		row := regexp.MustCompile(`\n      --` + o.Name + `[ \[]`)
+		if shown := o.Traits&options.Internal == 0; row.MatchString(topics) != shown || row.MatchString(all) != shown {
 			t.Errorf("--%s is in the help: %v, want %v", o.Name, !shown, shown)
 		}
 	}

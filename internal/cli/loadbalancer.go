@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -34,7 +34,7 @@ func readLoadBalancerClass(n *yaml.Node) (string, error) {
 	if !isString(n) || n.Value == "" {
 		return "", errorAt(n, "class must be a name such as example.com/my-balancer; omit it for the default implementation")
 	}
-	if problems := validation.IsQualifiedName(n.Value); len(problems) > 0 {
+	if problems := content.IsLabelKey(n.Value); len(problems) > 0 {
 		return "", errorAt(n, "invalid class %q: %s", n.Value, problems[0])
 	}
 	if strings.HasPrefix(n.Value, "service-conformance/") {
@@ -46,7 +46,7 @@ func readLoadBalancerClass(n *yaml.Node) (string, error) {
 func readAnnotations(n *yaml.Node, field string) (map[string]string, error) {
 	annotations := map[string]string{}
 	err := forEachField(n, field, func(key, value *yaml.Node) error {
-		if problems := validation.IsQualifiedName(strings.ToLower(key.Value)); len(problems) > 0 {
+		if problems := content.IsLabelKey(strings.ToLower(key.Value)); len(problems) > 0 {
 			return errorAt(key, "invalid annotation key %q: %s", key.Value, problems[0])
 		}
 		if !isString(value) {

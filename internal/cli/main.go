@@ -125,7 +125,6 @@ func newRoot() *cobra.Command {
 	addGroup(root, "Commands for maintainers of this suite:", newSelftest(), newDifferential(), newServe())
 	root.AddCommand(newVersion(), newAgent())
 	root.PersistentPreRunE = trimListFlags
-	root.SetFlagErrorFunc(simplifyFlagError)
 	root.SuggestionsMinimumDistance = 2
 	return root
 }

@@ -48,14 +48,14 @@ Exit codes:
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		return f.setResultsAsideOnError(rejectArguments(cmd, args))
 	}
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		// Parsing stopped at the bad flag, so parse again to find the report directory. Its old results must be moved, or CI would take them for new ones.
 		rest := pflag.NewFlagSet("", pflag.ContinueOnError)
-		rest.ParseErrorsAllowlist.UnknownFlags, rest.Usage = true, func() {}
+		rest.ParseErrorsAllowlist.UnknownFlagsHandling, rest.Usage = pflag.IgnoreUnknownFlag, func() {}
 		rest.AddFlag(f.flagSet.Lookup("report-dir"))
 		rest.AddFlag(f.flagSet.Lookup("config"))
 		_, _ = rest.Parse(os.Args[1:]), f.readConfig() // ignore these errors, and report the original flag error
-		return f.setResultsAsideOnError(simplifyFlagError(cmd, err))
+		return f.setResultsAsideOnError(err)
 	})
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		signalHandler.handleClosedPipe()

@@ -42,10 +42,10 @@ func expectIPFamilies(svc *corev1.Service, families ...corev1.IPFamily) {
 	Expect(check.Field(svc, "spec.ipFamilies")).To(Equal(families), "ipFamilies")
 	Expect(check.Field(svc, "spec.clusterIPs")).To(HaveLen(len(families)), "clusterIPs")
 	Expect(check.Field(svc, "spec.clusterIP")).To(Equal(svc.Spec.ClusterIPs[0]), "clusterIP must equal clusterIPs[0]")
-	for i, s := range svc.Spec.ClusterIPs {
-		ip, err := netip.ParseAddr(s)
+	for i, family := range families {
+		ip, err := netip.ParseAddr(svc.Spec.ClusterIPs[i])
 		Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
-		Expect(ip.Is4(), check.As("spec.clusterIPs[%d]", i).Expected("an %s address, as in spec.ipFamilies[%d]", families[i], i).Observed("%s", ip)).To(Equal(families[i] == corev1.IPv4Protocol), "%s must be an %s address", ip, families[i])
+		Expect(ip.Is4(), check.As("spec.clusterIPs[%d]", i).Expected("an %s address, as in spec.ipFamilies[%d]", family, i).Observed("%s", ip)).To(Equal(family == corev1.IPv4Protocol), "%s must be an %s address", ip, family)
 	}
 }
 

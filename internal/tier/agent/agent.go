@@ -83,7 +83,7 @@ func Run(ctx context.Context, config Config) error {
 		return err
 	}
 	defer a.close()
-	listener, err := net.Listen("tcp", ":"+strconv.Itoa(config.Control))
+	listener, err := net.Listen("tcp", ":"+strconv.Itoa(config.Control)) //nolint:gosec // a run reaches the agent at any address of its pod
 	if err != nil {
 		return fmt.Errorf("open the control port: %w", err)
 	}

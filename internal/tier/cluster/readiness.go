@@ -36,7 +36,7 @@ const startupFailureThreshold = 600
 // addProbe adds the probe for this mechanism to a container, and returns the readiness gates that the pod needs.
 func (r readinessMode) addProbe(container *corev1.Container, port int) []corev1.PodReadinessGate {
 	probe := &corev1.Probe{
-		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: agent.PathReadyz, Port: intstr.FromInt(port)}},
+		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: agent.PathReadyz, Port: intstr.FromInt32(int32(port))}},
 		PeriodSeconds: 1, FailureThreshold: 1, SuccessThreshold: 1, TimeoutSeconds: 5,
 	}
 	if r == readyByProbe {
@@ -57,7 +57,7 @@ func (r readinessMode) addProbe(container *corev1.Container, port int) []corev1.
 func addRequiredProbes(container *corev1.Container, port int) {
 	const periodSeconds = 10
 	container.LivenessProbe = &corev1.Probe{
-		ProbeHandler:  corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt(port)}},
+		ProbeHandler:  corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(int32(port))}},
 		PeriodSeconds: periodSeconds, FailureThreshold: startupFailureThreshold, SuccessThreshold: 1, TimeoutSeconds: 5,
 	}
 	if container.ReadinessProbe == nil {

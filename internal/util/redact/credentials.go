@@ -42,11 +42,10 @@ func Secret(values ...string) {
 
 // SecretInURL registers the user name and password of a URL, which may be malformed or lack a scheme.
 func SecretInURL(address string) {
-	at := strings.LastIndex(address, "@")
-	if at < 0 {
+	user, _, ok := strings.CutLast(address, "@")
+	if !ok {
 		return
 	}
-	user := address[:at]
 	if _, rest, found := strings.Cut(user, "://"); found {
 		user = rest
 	}

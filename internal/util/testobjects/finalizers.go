@@ -7,8 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/util/retry"
 )
 
@@ -18,7 +18,7 @@ var testDomains = []string{"service-conformance", "service-conformance.example",
 // isTestOnlyName reports whether a finalizer or load balancer class is in testDomains or is malformed. No controller uses such a name.
 func isTestOnlyName(name string) bool {
 	domain, _, _ := strings.Cut(name, "/")
-	return slices.Contains(testDomains, domain) || len(validation.IsQualifiedName(name)) > 0
+	return slices.Contains(testDomains, domain) || len(content.IsLabelKey(name)) > 0
 }
 
 // OwnFinalizer reports whether a check put the given finalizer on a test Service. Cleanup removes only such finalizers, so checks must

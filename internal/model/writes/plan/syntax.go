@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -35,19 +36,19 @@ var textFields = []textField{
 	{"ports.targetPort", spec.APITargetPortName, hasClusterIP, validation.IsValidPortName, func(text string) edit {
 		return editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].TargetPort = intstr.FromString(text) })
 	}},
-	{"ports.appProtocol", spec.APIAppProtocolSyntax, anyService, validation.IsQualifiedName, func(text string) edit {
+	{"ports.appProtocol", spec.APIAppProtocolSyntax, anyService, content.IsLabelKey, func(text string) edit {
 		return editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].AppProtocol = &text })
 	}},
-	{"selector key", spec.APISelectorSyntax, canSetSelector, validation.IsQualifiedName, func(text string) edit {
+	{"selector key", spec.APISelectorSyntax, canSetSelector, content.IsLabelKey, func(text string) edit {
 		return editSpec(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{text: "none"} })
 	}},
-	{"selector value", spec.APISelectorSyntax, canSetSelector, validation.IsValidLabelValue, func(text string) edit {
+	{"selector value", spec.APISelectorSyntax, canSetSelector, content.IsLabelValue, func(text string) edit {
 		return editSpec(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"none": text} })
 	}},
 	{"externalName", spec.APIExternalNameSyntax, isExternalName, validation.IsDNS1123Subdomain, func(text string) edit {
 		return editSpec(func(s *corev1.ServiceSpec) { s.ExternalName = text[:min(len(text), validation.DNS1123LabelMaxLength)] }) // Kubernetes and RFC 1123 disagree on longer labels
 	}},
-	{"loadBalancerClass", spec.APILoadBalancerClassSyntax, allOf(not(isLoadBalancer), not(isHeadless)), validation.IsQualifiedName, func(text string) edit {
+	{"loadBalancerClass", spec.APILoadBalancerClassSyntax, allOf(not(isLoadBalancer), not(isHeadless)), content.IsLabelKey, func(text string) edit {
 		return combineEdits(toLoadBalancer, setLoadBalancerClass(text))
 	}},
 }

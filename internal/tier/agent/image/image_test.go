@@ -240,7 +240,7 @@ func TestProgramsThatCannotRunAreRefused(t *testing.T) {
 		{[]string{script}, "not a Linux executable"},
 		{[]string{script}, "CGO_ENABLED=0 go build"},
 		{[]string{filepath.Join(t.TempDir(), "nowhere")}, "nowhere"},
-		{[]string{t.TempDir()}, "inspect the binary"},
+		{[]string{t.TempDir()}, "not a Linux executable"},
 		{[]string{static, other}, "are both for linux/amd64"},
 	} {
 		if _, err := FromExecutables(c.paths); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -70,11 +70,11 @@ func StartTime(pid int) (string, error) {
 		return "", err
 	}
 	// The second field is the process name in parentheses. The name may contain spaces and ")", so skip to the last ")".
-	i := bytes.LastIndexByte(b, ')')
-	if i < 0 {
+	_, after, ok := bytes.CutLast(b, []byte{')'})
+	if !ok {
 		return "", fmt.Errorf("process %d: no name in its stat file", pid)
 	}
-	fields := bytes.Fields(b[i+1:])
+	fields := bytes.Fields(after)
 	if len(fields) < 20 {
 		return "", fmt.Errorf("process %d: its stat file has %d fields", pid, len(fields)+2)
 	}

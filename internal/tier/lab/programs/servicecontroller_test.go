@@ -46,8 +46,7 @@ func TestServiceControllerCompilesInTheModuleOfTheOldestRelease(t *testing.T) {
 		file, err := parser.ParseFile(files, "main.go", source, parser.ParseComments)
 		fakes.Must(t, err)
 		config := types.Config{GoVersion: goVersion, Error: func(err error) {
-			var e types.Error
-			if errors.As(err, &e) {
+			if e, ok := errors.AsType[types.Error](err); ok {
 				all = append(all, e.Msg)
 			}
 		}}

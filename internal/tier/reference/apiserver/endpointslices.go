@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -175,7 +176,7 @@ func validateHints(hints *discoveryv1.EndpointHints, path *field.Path) (errs fie
 			errs = append(errs, field.Duplicate(at, zone.Name))
 		}
 		seen[zone.Name] = true
-		for _, message := range validation.IsValidLabelValue(zone.Name) {
+		for _, message := range content.IsLabelValue(zone.Name) {
 			errs = append(errs, field.Invalid(at, zone.Name, message))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -75,7 +76,7 @@ func validateAppProtocol(p *string, path *field.Path) (errs field.ErrorList) {
 	if p == nil {
 		return nil
 	}
-	for _, message := range validation.IsQualifiedName(*p) {
+	for _, message := range content.IsLabelKey(*p) {
 		errs = append(errs, field.Invalid(path, *p, message))
 	}
 	return errs

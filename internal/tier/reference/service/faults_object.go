@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -34,7 +34,7 @@ var metadataAndSelectorFaults = []faultEdit{
 	{fault.New("labels-unchecked", "Labels are not validated.", spec.APILabelSyntax), validateModifiedMetadata(func(m *metav1.ObjectMeta) { m.Labels = nil })},
 	{fault.New("annotations-unchecked", "Annotation keys are not validated.", spec.APIAnnotationSyntax), validateModifiedMetadata(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)
-		maps.DeleteFunc(m.Annotations, func(key, _ string) bool { return len(validation.IsQualifiedName(strings.ToLower(key))) > 0 })
+		maps.DeleteFunc(m.Annotations, func(key, _ string) bool { return len(content.IsLabelKey(strings.ToLower(key))) > 0 })
 	})},
 	{fault.New("annotations-unlimited", "Annotations have no size limit.", spec.APIAnnotationsSize), validateModifiedMetadata(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)

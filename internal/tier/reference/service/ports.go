@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -194,7 +195,7 @@ func targetPortNameOf(syntax func(string) []string) portChecking {
 
 // validateQualifiedName: the syntax of a label key, a name with an optional DNS prefix.
 func validateQualifiedName(name string, path *field.Path) (errs field.ErrorList) {
-	for _, msg := range validation.IsQualifiedName(name) {
+	for _, msg := range content.IsLabelKey(name) {
 		errs = append(errs, field.Invalid(path, name, msg))
 	}
 	return errs
