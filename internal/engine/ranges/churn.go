@@ -41,6 +41,7 @@ const (
 
 // SampleClusterIPs tests the bands of the Service CIDR by repeatedly creating and deleting Services.
 func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
+	checkLowerBandIPNotReused(ctx, cp) // first, because it is cheap enough for a run that skips the sample
 	cidr := Primary(cp)
 	b := check.BandsOf(cidr)
 	free := RoomIn(ctx, cp, cidr)
@@ -87,7 +88,6 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.freeInLower, free.Upper)
 		}
 	}, bounds.staticBandRequirements(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
-	checkLowerBandIPNotReused(ctx, cp)
 	check.Deciding(bounds.expectReachesStaticBand, spec.AllocBandOffsetFormula)
 	check.Deciding(func() {
 		// Test the spread only if more than half of the upper band is free, and the CIDR is at most a /16. Another requirement covers larger CIDRs.
