@@ -23,7 +23,7 @@ import (
 type Expectation struct {
 	// Requirement that is not met.
 	Requirement spec.ID `json:"requirement"`
-	// Pattern describes the bug; empty covers any failure of the requirement. Its Go type is not a stable API.
+	// Pattern describes the bug; empty covers any failure of the requirement.
 	bug.Pattern
 	// Check is a glob on the name of the check ("*" any text, "?" any character); empty means every check of the requirement.
 	Check string `json:"check,omitempty"`
@@ -226,7 +226,7 @@ func (run *Run) deviationsInForce() (all []*Expectation) {
 	return all
 }
 
-// KnownBugs returns the known deviations that are in force, in the form of check.Setup.KnownBugs. Its Go type is not a stable API.
+// KnownBugs returns the known deviations that are in force, in the form of check.Setup.KnownBugs.
 func (run *Run) KnownBugs() (all []bug.Known) {
 	for _, x := range run.deviationsInForce() {
 		all = append(all, *x.known())

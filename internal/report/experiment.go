@@ -12,7 +12,7 @@ import (
 )
 
 // Experiment holds the selection and seed of a run, which together determine the cases that it tests. A generated expectations file records the Experiment of
-// its run, with fields named after the command-line flags. The Go types of the list fields are not a stable API.
+// its run, with fields named after the command-line flags.
 type Experiment struct {
 	Seed         int64   `json:"seed"`
 	Smoke        bool    `json:"smoke,omitempty"`

@@ -48,7 +48,7 @@ type Report struct {
 	StoredExitCode *int `json:"exitCode,omitempty"`
 	// RequireComplete says that the run may pass only if every selected MUST requirement was tested.
 	RequireComplete bool `json:"requireComplete,omitempty"`
-	// Objections say why the verdict is unknown although no MUST requirement is. Their Go type is not a stable API.
+	// Objections say why the verdict is unknown although no MUST requirement is.
 	Objections []verdict.Objection `json:"objections,omitempty"`
 	// Outages counts how often the API server went down.
 	Outages int `json:"outages,omitempty"`

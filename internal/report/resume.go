@@ -73,8 +73,7 @@ func (r *Report) Resume(run *Run) (kept []result.Result, err error) {
 	return kept, nil
 }
 
-// UnknownAttempts returns the attempts of each inconclusive check, keyed by check.DisplayName, so that a resumed run can keep them. The type
-// verdict.Attempt is not a stable API.
+// UnknownAttempts returns the attempts of each inconclusive check, keyed by check.DisplayName, so that a resumed run can keep them.
 func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
 	all := map[string][]verdict.Attempt{}
 	for i := range r.Checks {

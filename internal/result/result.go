@@ -85,7 +85,7 @@ type Result struct {
 	Failure     *Failure      `json:"failure,omitempty"`
 	Evidence    []Evidence    `json:"evidence,omitempty"`
 	Convergence []Convergence `json:"convergence,omitempty"`
-	// Search is set by a check with the option Exploring. Its Go type is not a stable API.
+	// Search is set by a check with the option Exploring.
 	Search         *search.Record `json:"search,omitempty"`
 	Seconds        float64        `json:"seconds"`
 	TimeoutSeconds float64        `json:"timeoutSeconds"` // the bound that was in force

@@ -50,7 +50,7 @@ type Setup struct {
 	Round int
 	// Priorities, by DisplayName, replace the default order of the checks. The highest starts first.
 	Priorities map[string]int
-	// KnownBugs are the known deviations that are in force. Their Go type is not a stable API.
+	// KnownBugs are the known deviations that are in force.
 	KnownBugs []bug.Known
 	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
 	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.

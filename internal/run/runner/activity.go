@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result"
 )
 
-// Activity is what a running check is doing. It is not a stable API.
+// Activity is what a running check is doing.
 type Activity struct {
 	Started time.Time
 
@@ -49,7 +49,7 @@ func formatWithCommas(n int) string {
 	return fmt.Sprintf("%s,%03d", formatWithCommas(n/1000), n%1000)
 }
 
-// ProgressLine holds the values that a progress line shows. It is not a stable API.
+// ProgressLine holds the values that a progress line shows.
 type ProgressLine struct {
 	Prefix, Suffix                      string
 	Done, Total, Failed, Known, Unknown int

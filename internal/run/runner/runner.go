@@ -82,7 +82,7 @@ type Selection struct {
 	Beside bool `json:"beside,omitempty"`
 	// Priorities are those of check.Setup.
 	Priorities map[string]int `json:"priorities,omitempty"`
-	// KnownBugs is that of check.Setup. Its Go type is not a stable API.
+	// KnownBugs is that of check.Setup.
 	KnownBugs []bug.Known `json:"knownBugs,omitempty"`
 }
 
@@ -109,7 +109,7 @@ type Options struct {
 	Requests int
 	// SecondAttempt runs checks a second time that the environment left unknown by what may pass, see secondAttempt. It needs a binary that is a worker (Work).
 	SecondAttempt bool
-	// Attempts are those that an earlier part of the run has made, by check.DisplayName. Their Go type is not a stable API.
+	// Attempts are those that an earlier part of the run has made, by check.DisplayName.
 	Attempts map[string][]verdict.Attempt
 	// First are checks, by check.DisplayName, that finish before any other starts. It needs a binary that is a worker (Work).
 	First []string
