@@ -1,5 +1,5 @@
 # The bugs of Cilium v1.20.2 that --quick finds, for --expectations. ../README.md has their source lines.
-# `conformance report baseline` wrote this file from two runs with --quick --seed 1, and the reasons were added.
+# `conformance report baseline` wrote this file from three runs with --quick --seed 1, and the reasons were added.
 format: 2
 run: {seed: 1, quick: true, suite: proxy, feature: [DualStack, EndpointControllers, EndpointSlices, ExternalIPs, ExternalName, HeadlessService, HealthCheckNodePort, LoadBalancer, LoadBalancerSourceRanges, NodePort, ServiceDNS, ServiceEnvironment, ServicePorts, SessionAffinity, TerminatingEndpoints, TrafficDistribution, TrafficPolicy, UDP, VirtualIP], catalogue: 32}
 deviations:
@@ -14,7 +14,7 @@ deviations:
   reason: Clients stay with a pod that left their Service, if another Service or a leaked node port still has it. See ../defects/proxy-affinity-backend-lost.md.
   failures:
   - {check: proxy-affinity-backend-lost-3, when: {endpointsChanged: true, ports: several, sessionAffinity: ClientIP, type: NodePort}, from: external, to: nodePort, observed: answered-by-non-endpoint}
-  - {check: proxy-affinity-client-ip-11, when: {endpointsChanged: true, externalIPs: set, hints: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, updated: true}, from: [external, node], to: [clusterIP, externalIP, loadBalancerIP], observed: answered-by-non-endpoint}
+  - {check: proxy-affinity-client-ip-11, when: {endpointsChanged: true, externalIPs: set, hints: set, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, updated: true}, from: [external, node], to: [clusterIP, externalIP, loadBalancerIP, nodePort], observed: answered-by-non-endpoint}
   - {check: proxy-affinity-client-ip-9, when: {endpointsChanged: true, externalIPs: set, ipMode: Proxy, sessionAffinity: ClientIP, type: LoadBalancer, updated: true}, from: external, to: externalIP, observed: answered-by-non-endpoint, intermittent: true}
   - {check: proxy-external-local-node-endpoints-7, requirement: proxy-service-recreated, when: {endpointsChanged: true, externalIPs: set, hints: set, internalTrafficPolicy: Local, loadBalancerSourceRanges: set, recreated: true, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer}, from: external, to: externalIP, observed: answered-by-non-endpoint}
   - {check: proxy-internal-local-node-endpoints-6, when: {dualStack: true, endpointsChanged: true, externalIPs: set, externalTrafficPolicy: Local, hints: set, ipMode: Proxy, loadBalancerSourceRanges: set, sessionAffinity: ClientIP, timeoutSeconds: set, trafficDistribution: set, type: LoadBalancer, updated: true}, from: pod, to: clusterIP, observed: answered-by-non-endpoint, intermittent: true}
