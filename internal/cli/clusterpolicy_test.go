@@ -337,8 +337,9 @@ func TestCredentialsThatExpireDuringARun(t *testing.T) {
 			dir := t.TempDir()
 			var mu sync.Mutex
 			creates := 0
-			// The token changes after 5 and 50 creates, far enough apart that a retried request still finds the new token valid.
-			token := func() string { return fmt.Sprint("token-", (creates+40)/45) }
+			// The token expires once, after five creates. Checks create Services concurrently, so no count of creates keeps a second expiry
+			// from overtaking a retry. TestEachExpiryIsRetriedOnce in util/kubeconfig covers repeated expiry.
+			token := func() string { return fmt.Sprint("token-", min(creates/5, 1)) }
 			issue := func() {
 				text := fmt.Sprintf(`{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":%q}}`, token())
 				os.WriteFile(filepath.Join(dir, "next"), []byte(text), 0o600)
