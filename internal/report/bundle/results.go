@@ -129,7 +129,7 @@ func (a *resultVerifier) isPublishedDeviation(c *report.CheckVerdict, x report.E
 		implementation = a.Candidate.DataPlane.Name
 	}
 	return slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
-		return d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Pattern == x.Pattern &&
+		return d.Requirement == x.Requirement && d.HasCheck(x.Check) && d.Versions == x.Versions && d.Pattern == x.Pattern &&
 			(x.Universal && d.Default() || d.Implementation == implementation && d.ProxyMode == x.ProxyMode && !x.Universal)
 	})
 }

@@ -12,8 +12,10 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -233,6 +235,32 @@ func TestAnEditedVerdictOfAMigratedReportIsRefused(t *testing.T) {
 		edit(r)
 		if problems := r.Problems(); !strings.Contains(fmt.Sprint(problems), name) {
 			t.Errorf("the problems are %q, want %q", problems, name)
+		}
+	}
+}
+
+// The lists name a check by its ID, and a run stores its name.
+func TestEveryBuiltInDeviationVerifiesAsARunStoresIt(t *testing.T) {
+	_, r := mustOpenBundle(t, "../../../reports/kube-proxy/v1.37.1/iptables/bundle.tar.gz")
+	r.Candidate.Implementation, r.Candidate.DataPlane.Name = catalogues.Kubernetes, catalogues.KubeProxy
+	a := &resultVerifier{Report: r, index: catalogues.Lookup(publications.Digest())}
+	failed := &report.CheckVerdict{Result: result.Result{Failure: &result.Failure{}}}
+	list, err := report.RunExpectations(&r.Candidate)
+	if err != nil || len(list.Deviations) == 0 {
+		t.Fatalf("%d known deviations, error %v", len(list.Deviations), err)
+	}
+	for _, x := range list.Deviations {
+		verified := false
+		for minor := 28; minor <= 40 && !verified; minor++ {
+			r.Candidate.Version = fmt.Sprintf("v1.%d.0", minor)
+			r.Candidate.DataPlane.Version, r.Candidate.ProxyMode = r.Candidate.Version, x.ProxyMode
+			verified = a.isPublishedDeviation(failed, x)
+		}
+		if !verified {
+			t.Errorf("the known deviation of %s in check %q is rejected", x.Requirement, x.Check)
+		}
+		if x.Check = checkid.Resolve("alloc-unique-1"); a.isPublishedDeviation(failed, x) {
+			t.Errorf("the known deviation of %s is accepted for another check", x.Requirement)
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package catalogues
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
@@ -55,6 +56,12 @@ const (
 // Default reports whether Kubernetes has the deviation in its default configuration.
 func (d Deviation) Default() bool {
 	return (d.Implementation == Kubernetes || d.Implementation == KubeProxy) && (d.ProxyMode == "" || d.ProxyMode == environment.DefaultProxyMode)
+}
+
+// HasCheck reports whether the deviation has the check or glob that a report stores for it. The lists name a check by its ID, and a
+// report stores the name that the check had at the time.
+func (d Deviation) HasCheck(stored string) bool {
+	return d.Check == stored || checkid.Resolve(d.Check) == cmp.Or(CurrentNames()[stored], stored)
 }
 
 type requirement struct {
