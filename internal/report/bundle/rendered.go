@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -64,9 +65,11 @@ func compareJUnit(data []byte, r *report.Report) error {
 		if len(text) > maxCase || xml.Unmarshal(slices.Concat([]byte(start), text, []byte("</testcase>")), &got) != nil {
 			return fmt.Errorf("no valid test case for check %q", c.DisplayName())
 		}
-		id, _, _ := strings.Cut(c.StoredName(), ": ") // every release starts the name of a test case with this ID
-		same := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, result.DisplayName("", c.ServiceCIDR)) &&
-			(got.Outcome == nil) == (c.Verdict == result.Conformant)
+		// The name of a test case starts with the check's requirement, unless the check has moved there and kept its ID.
+		id, _, _ := strings.Cut(c.StoredName(), ": ")
+		named := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, result.DisplayName("", c.ServiceCIDR)) ||
+			got.Name == result.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
+		same := named && (got.Outcome == nil) == (c.Verdict == result.Conformant)
 		if same && c.Verdict == result.NotApplicable {
 			same = stripControlCharacters(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == stripControlCharacters(c.Reason)
 		}

@@ -264,3 +264,22 @@ func TestEveryBuiltInDeviationVerifiesAsARunStoresIt(t *testing.T) {
 		}
 	}
 }
+
+// A check that moved to another requirement keeps its name in JUnit.
+func TestAnotherBuildAcceptsTheJUnitOfEveryCheck(t *testing.T) {
+	var results []result.Result
+	for name, definitions := range catalogues.CurrentChecks() {
+		results = append(results, result.Result{Suite: definitions[0].Suite, Check: name, Requirements: definitions[0].Requirements, Verdict: result.Conformant})
+	}
+	r := report.Build(report.Run{Planned: len(results)}, results)
+	data, err := report.Faces[slices.IndexFunc(report.Faces, func(f report.Face) bool { return f.File == report.JUnitFile })].Render(r)
+	if err != nil || len(r.Checks) == 0 {
+		t.Fatalf("%d checks, error %v", len(r.Checks), err)
+	}
+	if err := compareJUnit(data, r); err != nil {
+		t.Error(err)
+	}
+	if compareJUnit(bytes.Replace(data, []byte(`<testcase name="proxy-affinity-timeout-2"`), []byte(`<testcase name="proxy-hairpin"`), 1), r) == nil {
+		t.Error("the test case of another check is accepted")
+	}
+}
