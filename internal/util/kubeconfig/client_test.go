@@ -18,7 +18,7 @@ import (
 
 func TestEachExpiryIsRetriedOnce(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("the plugin is cat")
+		t.Skip("the credential plugin is cat, which Windows lacks")
 	}
 	const version, payload = "client.authentication.k8s.io/v1", `{"spec":{}}`
 	var valid atomic.Value
