@@ -42,7 +42,7 @@ inputs:
 
 outputs:
   exit-code:
-    description: "0 if every tested MUST passed or is a known deviation, 1 if a MUST failed or an entry of --expectations without the field observed passed, 2 inconclusive, 64 usage error or a missing shard, 70 internal error."
+    description: "0 if every tested MUST passed or is a known deviation, 1 if a MUST failed or, with an --expectations file, any requirement, 2 inconclusive, 64 usage error or a missing shard, 70 internal error."
     value: ${{ steps.run.outputs.exit-code }}
 
 runs:

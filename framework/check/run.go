@@ -78,6 +78,10 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		skip(reason, text)
 	}
 	needClaimed(d.Claiming)
+	if reason := harness.Active.SkipReason(d); reason != "" {
+		note(func(*ledger) { current.reason = verdict.Listed })
+		LeaveUnjudged(result.ByRunListed, "known to fail: %s", reason)
+	}
 	needed(&what, d)
 	if d.Slow {
 		NeedSlow("it takes minutes on a real server")

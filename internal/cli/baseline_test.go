@@ -1,80 +1,79 @@
 package cli
 
 import (
-	"fmt"
-	"maps"
+	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/internal/report"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-func TestABaselineAcceptsItsBugAndNoWorseOneOfTheSameRequirement(t *testing.T) {
+func TestAJobSkipsItsKnownFailuresUntilTheyAreFixed(t *testing.T) {
 	t.Parallel()
-	for _, c := range effort.Cases([][3]string{
-		{"api-quota:?*", "quota-one-node-port-each", "quota-ignores-services"},
-		{"api-name-matches-url:?*", "url-name-wins", "url-namespace-wins"},
-		{"proxy-affinity-client-ip:?*", "affinity-not-on-node-ports", "no-affinity"},
-	}) {
-		dir, run := t.TempDir(), "run --seed 1 --focus "+c[0]+" --fault "+c[1]
-		expectExit(t, dir, 1, run)
-		expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml")
-		expectExit(t, dir, 0, run+" --expectations baseline.yaml")
-		expectExit(t, dir, 1, run+","+c[2]+" --expectations baseline.yaml")
-	}
-}
+	dir := t.TempDir()
+	const run, job = "run --suite proxy --focus proxy-internal-local-drops-1,proxy-hairpin-1 ", "--expectations baseline.yaml "
+	const known = "--fault internal-local-falls-back "
+	expectExit(t, dir, 1, run+known+"--seed 1")
+	expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml")
+	expectExit(t, dir, 2, run+job+known) // --focus names a check that is skipped
 
-func TestAnEntryWithoutConditionsDoesNotHideASecondBug(t *testing.T) {
-	t.Parallel()
-	for faults, want := range map[string]int{"url-name-wins": 0, "url-name-wins,url-namespace-wins": 1} {
-		out, code := runWithEntries(t, 1, faults, []string{"api-name-matches-url: *"}, "requirement: api-name-matches-url")
-		if code != want || strings.Contains(out, "report baseline conformance-report --update known.yaml") != (want == 1) {
-			t.Errorf("%s: exit code %d, want %d:\n%s", faults, code, want, out)
+	const wider = "run --suite proxy --focus proxy-*-l*-drops:* "
+	out := expectExit(t, dir, 0, wider+job+known+"--skip *generated* --seed 2 --reference-seed 3")
+	for _, want := range []string{"verdict: no new failures, 1 known", "1 check skipped", "unguarded", "session affinity"} {
+		if !strings.Contains(out, want) || strings.Contains(out, "band offsets") {
+			t.Errorf("the summary lacks %q, or has a row of the API server:\n%s", want, out)
 		}
 	}
+	for _, file := range []string{"junit_01.xml", "requirements.xml"} {
+		text := mustReadFile(t, filepath.Join(dir, "conformance-report", file))
+		if !strings.Contains(text, "Not triaged") || strings.Contains(text, "></skipped>") || strings.Contains(text, "alloc-") {
+			t.Errorf("%s must have the reason, and only what was selected:\n%s", file, text)
+		}
+	}
+
+	expectExit(t, dir, 0, run+job+known+"--run-listed")
+	if out := expectExit(t, dir, 1, run+job+"--run-listed --fault internal-local-falls-back,hairpin-lost"); !strings.Contains(out, "new failure, proxy-hairpin") {
+		t.Errorf("the verdict does not name the new failure:\n%s", out)
+	}
+	expectExit(t, dir, 1, run+job+"--fail-on-unexpected-pass")
+	expectExitAndOutput(t, dir, 0, "proxy-internal-local-drops-1", strings.Fields(run+job+"--run-listed")...)
+	expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml --prune")
+	expectExit(t, dir, 1, run+job+known)
 }
 
-// triedAndFailed returns the cases that failed in a report, as a baseline tells them apart.
-// triedAndFailed returns the kinds of failed case, by check and requirement.
-func triedAndFailed(t *testing.T, dir string) map[string][]string {
-	t.Helper()
-	r, err := report.Open(dir)
-	if err != nil {
+func TestAnEmptyExpectationsFileFailsARunOnAShould(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "empty.yaml"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	all := map[string][]string{}
-	for _, c := range r.Checks {
-		for _, o := range c.Outcomes {
-			for _, failed := range o.FailedCases(c.Check, c.Requirements) {
-				if o.State == verdict.Violated {
-					listed := failed.Listed()
-					key := fmt.Sprint(listed.Check, " ", listed.Requirement)
-					all[key] = append(all[key], fmt.Sprint(listed.Pattern))
-				}
-			}
-		}
-	}
-	return all
+	const run = "run --focus proxy-backend-change-lossless-1 --fault unready-connections-cut"
+	expectExit(t, dir, 0, run)
+	expectExit(t, dir, 1, run+" --expectations empty.yaml")
 }
 
-func TestABaselineDoesNotChangeWhichFailedCasesAreRecorded(t *testing.T) {
+func TestABaselineOfAnotherCatalogueGetsAWarning(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "old.yaml"), []byte("run: {seed: 1, catalogue: 29}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expectExitAndOutput(t, dir, 0, "the baseline is of catalogue 29", "run", "--focus", "proxy-hairpin-1", "--expectations", "old.yaml")
+}
+
+func TestThePublishedBaselinesAreShortAndHideNoBrokenAffinity(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	for _, fault := range []string{"internal-local-falls-back", "load-balancer-not-served", "outside-far-node-port"} {
-		dir, run := t.TempDir(), "run --seed 1 --suite proxy --smoke --fault "+fault
-		expectExit(t, dir, 1, run+" --report-dir plain")
-		expectExit(t, dir, 0, "report baseline plain --update baseline.yaml")
-		expectExit(t, dir, 0, run+" --expectations baseline.yaml --report-dir job")
-		// Shrinking adds simpler cases, and a baseline may shorten it.
-		plain, job := triedAndFailed(t, filepath.Join(dir, "plain")), triedAndFailed(t, filepath.Join(dir, "job"))
-		if !maps.EqualFunc(plain, job, func(without, with []string) bool {
-			return !slices.ContainsFunc(with, func(kind string) bool { return !slices.Contains(without, kind) })
-		}) {
-			t.Errorf("%s: failed without the baseline: %v\nwith it: %v", fault, plain, job)
+	paths, err := filepath.Glob("../../hack/candidates/*/kind/baseline.yaml")
+	if err != nil || len(paths) < 2 {
+		t.Fatal(paths, err)
+	}
+	for _, path := range paths {
+		dir, text := t.TempDir(), mustReadFile(t, path)
+		if err := os.WriteFile(filepath.Join(dir, "baseline.yaml"), []byte(text), 0o600); err != nil || len(text) >= 6000 {
+			t.Fatalf("%s has %d bytes, error %v", path, len(text), err)
 		}
+		expectExit(t, dir, 1, "run --suite proxy --quick --fail-fast --fault no-affinity --expectations baseline.yaml")
 	}
 }

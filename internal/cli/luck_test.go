@@ -92,7 +92,7 @@ func TestABrokenInvariantDoesNotTakeTheSettingsOfTheCheckThatSeesItFirst(t *test
 
 func TestABaselineCoversAClusterIPThatCannotBeReused(t *testing.T) {
 	t.Parallel()
-	out, code := runWithEntries(t, 1, "delete-keeps-address", []string{"proxy-dns-reverse: *"}, "requirement: alloc-delete-releases, observed: http-422, blocks: proxy-dns-reverse")
+	out, code := runWithEntries(t, 1, "delete-keeps-address", []string{"proxy-dns-reverse: *"}, "requirement: alloc-delete-releases, checks: proxy-dns-reverse-1")
 	if code != 0 {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}

@@ -8,12 +8,19 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/quick"
+	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -30,6 +37,46 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 	}
 	if clusters, err := f.kind.planClusters(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers != 2 || clusters[0].Spares != 0 {
 		t.Errorf("clusters %+v, error %v", clusters, err)
+	}
+}
+
+func TestTheFastRunsHaveACheapCheckOfEveryFeature(t *testing.T) {
+	var lists struct{ Smoke, Quick []string }
+	if err := yaml.UnmarshalStrict(fixtures.Read("fastchecks.yaml"), &lists); err != nil {
+		t.Fatal(err)
+	}
+	unseen, inSmoke := slices.Concat(lists.Smoke, lists.Quick), map[string]bool{}
+	for _, i := range durations.Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}) {
+		id, cheap := checkid.Of(i.Name), i.OwnNodes() == 0 && !i.Serial && !i.Slow && i.Alone < time.Minute
+		if cheap {
+			unseen = slices.DeleteFunc(unseen, func(listed string) bool { return listed == id })
+		}
+		if q := spec.Default().Get(i.Requirements[0]); cheap && !slices.Contains(i.Needs, spec.KubeProxy) && q.Feature != spec.FeatureSCTP {
+			key := i.Suite + " " + q.Feature
+			inSmoke[key] = inSmoke[key] || slices.Contains(durations.FirstPass(), i.Name)
+		}
+	}
+	if len(unseen) > 0 {
+		t.Errorf("fastchecks.yaml lists checks that do not exist or are not cheap: %v", unseen)
+	}
+	for feature, ok := range inSmoke {
+		if !ok {
+			t.Errorf("--smoke has no check of %s", feature)
+		}
+	}
+}
+
+func TestTheFastRunsCatchOrdinaryBugsOfOtherFeatures(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	for flags, faults := range map[string][]string{
+		"--smoke --suite allocation": {"last-node-port-refused"},
+		"--smoke --suite proxy":      {"source-ranges-ignored", "external-name-proxied", "dns-srv-target-port", "stale-udp-flow"},
+		"--quick --suite proxy":      {"node-port-change-ignored", "terminating-connections-cut", "unready-connections-cut"},
+	} {
+		for _, name := range faults {
+			expectExit(t, t.TempDir(), report.ExitNonConformant, "run --fail-fast --seed 1 --expectations "+os.DevNull+" "+flags+" --fault "+name)
+		}
 	}
 }
 

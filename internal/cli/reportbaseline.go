@@ -20,19 +20,20 @@ func newReportBaseline() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "baseline REPORT...",
 		Short: "print or update an expectations file that lists the failures of reports",
-		Long: "Print an expectations file that lists the failures of the reports, with one entry for each bug.\n" +
-			"With it, those failures exit 0 and others exit 1, so use the widest run that you have.\n" +
-			"Repeat the run with the same seed, and pass both reports: what differs between them is marked as intermittent.\n" +
-			"The file records the selection and seed of the run, and later runs take that seed.\n" + reportArgumentHelp,
+		Long: "Print an expectations file for the failures of the reports. A run with it exits 1 on any other failure.\n" +
+			"It lists the checks that failed a MUST or were inconclusive, which later runs skip, and each SHOULD or MAY that failed.\n" +
+			"Pass two or three runs of your widest job, with different seeds: a check that failed in only some is marked as intermittent.\n" +
+			"Later runs take the seed of the first by default.\n" + reportArgumentHelp,
 		Example: `  conformance report baseline first second >baseline.yaml
   conformance run --tier cluster --expectations baseline.yaml
+  conformance run --tier cluster --expectations baseline.yaml --run-listed
   conformance report baseline conformance-report --update baseline.yaml --prune`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 0 {
 				return usage("specify at least one report")
 			}
-			if (o.Narrow || o.Prune) && o.Name == "" {
-				return usage("--narrow and --prune need --update FILE")
+			if o.Prune && o.Name == "" {
+				return usage("--prune needs --update FILE")
 			}
 			if o.Name != "" {
 				if o.Text, err = yamlfile.ReadFile(o.Name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -64,9 +65,8 @@ func newReportBaseline() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&o.Name, "update", "", "add the failures to this `file` and convert its old entries, keeping reasons and comments")
-	cmd.Flags().BoolVar(&o.Prune, "prune", false, "with --update, also remove the failures that ran again and did not occur")
-	cmd.Flags().BoolVar(&o.Narrow, "narrow", false, "with --update, also convert the entries that you wrote to lists of the failures that they accept")
+	cmd.Flags().StringVar(&o.Name, "update", "", "add the failures to this `file`, keeping its reasons and comments")
+	cmd.Flags().BoolVar(&o.Prune, "prune", false, "with --update, also remove what ran again and passed")
 	return cmd
 }
 

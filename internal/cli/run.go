@@ -31,14 +31,14 @@ func newRun() *cobra.Command {
 
 Exit codes:
   0   every MUST requirement that was tested passed or is a known deviation
-  1   a MUST requirement failed, or a known deviation passed with --fail-on-unexpected-pass or in an entry without "observed"
+  1   a MUST requirement failed; with --expectations FILE, any requirement; with --fail-on-unexpected-pass, a known deviation passed
   2   inconclusive: a MUST requirement could not be decided, the run was interrupted, a selected suite or --focus was not tested,
       or --require-complete is not met
   64  invalid usage or configuration
   70  internal error`,
 		Example: `  conformance run --tier kind                                            # create kind clusters and test them
   conformance run --tier kind --smoke                                    # a first answer, for a pull request
-  conformance run --tier kind --quick                                    # the six behaviors in full
+  conformance run --tier kind --quick                                    # the six behaviors in depth, and every feature
   conformance run --tier kind --service-cidr 10.96.0.0/24                # one Service CIDR
   conformance run --tier cluster --context staging                       # a cluster that you have
   conformance run --tier cluster --focus proxy-affinity-timeout --keep   # one requirement, keeping what fails
@@ -228,6 +228,8 @@ func (f *runFlags) validate() (err error) {
 		return usage("--strict allows no known deviations; omit --expectations")
 	case f.strict:
 		f.Expectations = "none"
+	case f.FailOnUnexpectedPass && f.Expectations != "":
+		f.setFlag("run-listed", true)
 	}
 	for _, property := range f.JUnitProperties {
 		if err := report.CheckJUnitProperty(property); err != nil {

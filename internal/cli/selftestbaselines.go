@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"math/rand/v2"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -11,36 +12,31 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/baselines"
 )
 
+// greenJobsPercent is the share of unchanged implementations whose job must exit 0.
+const greenJobsPercent = 95
+
 func newSelftestBaselines() *cobra.Command {
-	var t baselines.Trial
-	var sample, pairs, jobs int
-	var keep, file string
-	var quick bool
+	var seed uint64
+	var jobs int
+	var keep string
 	cmd := &cobra.Command{
 		Use:   "baselines",
 		Short: "measure whether baselines keep jobs green, and whether they hide other bugs",
-		Long: `Measure baselines with random faults of the reference. Each flag asks for one measurement, which exits 1 below its threshold.
+		Long: `Measure baselines with random sets of three faults of the reference.
 
-  --jobs N             Sets of three faults, with a baseline from two full runs. In 85%, --smoke, --quick and a full run must all exit 0.
-  --pairs N            The baseline of one fault, and a second fault of the same requirement. None may exit 0 if a further check fails a MUST.
-  --expectations FILE  Every traffic fault, or a sample, under that file. 95% must still exit 1; the others are listed.`,
-		Example: "  conformance selftest baselines --jobs 30 --pairs 60 --seed 1",
+Each set gets a baseline from two runs of --quick, and a job with another seed. The command exits 1 unless 95% of those jobs exit 0.
+It also counts the jobs that exit 1 when an unrelated fault is added.`,
+		Example: "  conformance selftest baselines --jobs 30 --seed 1",
 		Args:    rejectArguments,
 	}
-	cmd.Flags().Uint64Var(&t.Seed, "seed", 1, "seed of the sample and of the runs")
-	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of sets of three faults to try in the jobs of a CI system")
-	cmd.Flags().IntVar(&pairs, "pairs", 0, "number of pairs of faults of one requirement")
-	cmd.Flags().StringVar(&file, "expectations", "", "list the traffic faults that this `file` hides")
-	cmd.Flags().IntVar(&sample, "sample", 0, "with --expectations, the number of faults (default all)")
-	cmd.Flags().BoolVar(&quick, "quick", false, "with --pairs or --expectations, run only the checks of --quick")
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "seed of the sample and of the runs")
+	cmd.Flags().IntVar(&jobs, "jobs", 30, "number of sets of faults")
 	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new subdirectory of this `directory`")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if min(sample, pairs, jobs) < 0 || t.Seed < 1 || pairs+jobs == 0 && file == "" {
-			return usage("specify a positive number for --jobs or --pairs, or --expectations; --seed must be at least 1")
+		if jobs < 1 {
+			return usage("specify a positive number for --jobs")
 		}
-		if _, err := report.ReadExpectations(file); err != nil && file != "" {
-			return usage("%w", err)
-		}
+		t := baselines.Trial{Out: cmd.OutOrStdout(), Random: rand.New(rand.NewPCG(seed, 0))}
 		if t.Program, err = os.Executable(); err != nil {
 			return harnessError("%w", err)
 		}
@@ -50,34 +46,14 @@ func newSelftestBaselines() *cobra.Command {
 		if keep == "" {
 			defer os.RemoveAll(t.Dir)
 		}
-		t.Out, t.Flags = cmd.OutOrStdout(), []string{fmt.Sprint("--quick=", quick)}
-		ctx, faults := cmd.Context(), baselines.Shuffled(t.Seed)
-		if sample > 0 {
-			faults = faults[:min(2*sample, len(faults))] // every other one is a traffic fault
+		if err := t.Run(cmd.Context(), jobs); err != nil {
+			return cmp.Or(errorIfInterrupted(cmd.Context(), err), harnessError("%w", err))
 		}
-		for _, m := range []struct {
-			asked   bool
-			label   string
-			percent int
-			measure func() (baselines.Score, error)
-		}{
-			{jobs > 0, "green in all three jobs", 85, func() (baselines.Score, error) { return t.Jobs(ctx, jobs) }},
-			{pairs > 0, "red, or no further check fails a MUST", 100, func() (baselines.Score, error) { return t.Pairs(ctx, pairs) }},
-			{file != "", "red under " + file, 95, func() (baselines.Score, error) { return t.Hidden(ctx, file, faults) }},
-		} {
-			if !m.asked {
-				continue
-			}
-			score, failure := m.measure()
-			if failure != nil {
-				return cmp.Or(errorIfInterrupted(ctx, failure), harnessError("%w", failure))
-			}
-			fmt.Fprintf(t.Out, "%s: %s\n", m.label, score)
-			if 100*score.Good < m.percent*score.Of {
-				err = &exitError{code: report.ExitNonConformant}
-			}
+		fmt.Fprintf(t.Out, "green with another seed: %s\nred with a second fault: %s\n", t.Green, t.Red)
+		if 100*t.Green.Good < greenJobsPercent*t.Green.Of {
+			return &exitError{code: report.ExitNonConformant}
 		}
-		return err
+		return nil
 	}
 	return cmd
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -21,6 +22,7 @@ type referenceTier struct {
 	variants            []string
 	disabledFeatures    []string
 	lackingCapabilities []string
+	seed                int64
 }
 
 func (t *referenceTier) validate(*runFlags) error {
@@ -88,7 +90,7 @@ func (t *referenceTier) claimedFeatures() []string {
 const minChecksPerProcess = 100
 
 func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
-	recipe := referenceConfig{Faults: t.faults, Variants: t.variants, Without: t.disabledFeatures, Lacks: t.lackingCapabilities, Seed: uint64(p.Seed), Version: f.version}
+	recipe := referenceConfig{Faults: t.faults, Variants: t.variants, Without: t.disabledFeatures, Lacks: t.lackingCapabilities, Seed: uint64(cmp.Or(t.seed, p.Seed)), Version: f.version}
 	c, err := recipe.build()
 	if err != nil {
 		return nil, err

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -46,7 +45,7 @@ func (c *CheckVerdict) accept(deviations []*Expectation) {
 // deviationsAccepting returns the known deviations that together accept an outcome, or nil. Of several that accept a case, the last counts.
 func (c *CheckVerdict) deviationsAccepting(o *result.Outcome, deviations []*Expectation) (used []*Expectation) {
 	if o.State == verdict.Inconclusive {
-		if i := slices.IndexFunc(deviations, func(x *Expectation) bool { return x.blocks(c, o) }); i >= 0 {
+		if i := slices.IndexFunc(deviations, func(x *Expectation) bool { return x.known().Lists(c.Check) }); i >= 0 && !isFaultOfRun(o.Reason) {
 			return deviations[i : i+1]
 		}
 		return nil
@@ -70,10 +69,9 @@ func lastAccepting(deviations []*Expectation, c *bug.Case) *Expectation {
 	return nil
 }
 
-// blocks reports whether the entry's bug is said to break the set-up of check c, which left outcome o inconclusive.
-func (x *Expectation) blocks(c *CheckVerdict, o *result.Outcome) bool {
-	return x.Own && x.Blocks != "" && o.Reason == verdict.Precondition &&
-		(x.Blocks.Has(checkid.Of(c.Check)) || x.Blocks.Has(string(o.Requirement)) && (x.Listed || x.known().AppliesTo(c.Check)))
+// isFaultOfRun reports whether an outcome is inconclusive for a reason that no bug of the implementation explains.
+func isFaultOfRun(reason verdict.Reason) bool {
+	return slices.Contains([]verdict.Reason{verdict.Interrupted, verdict.SetupFailed, verdict.Disturbed, verdict.Panicked}, reason)
 }
 
 // accepted returns the requirements whose outcome is a known deviation, in the form of verdict.Record.Accepted.

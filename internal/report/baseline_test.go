@@ -37,7 +37,8 @@ func TestNoPartOfAFileIsDroppedSilently(t *testing.T) {
 	for line, want := range map[string]string{
 		"failOnUnexpectedPass: true": "f:7: failOnUnexpectedPass has no effect", "  To: clusterIP": `f:7: "To" repeats "to" of line 4`,
 		"  form: pod": `f:7: unknown field "form"`, "  intermittent: often": "f:7: intermittent must be true or false", "  from: {a: b}": "f:7: found",
-		"  from: moon": "f:2: proxy-external-local-drops: from",
+		"run: {seed: x}": "its seed must be a number",
+		"  from: moon":   "f:2: proxy-external-local-drops: from",
 	} {
 		if list, err := ParseExpectations("f", []byte(remoteAnswerYAML+line)); !strings.Contains(fmt.Sprint(list.Warnings, err), want) {
 			t.Errorf("%s: %q, %v", line, list.Warnings, err)
@@ -54,195 +55,255 @@ func TestAnEntryCanNameItsCheckByID(t *testing.T) {
 
 func reportOf(results ...result.Result) *Report { return Build(Run{}, results) }
 
-func TestABaselineAcceptsOnlyWhatFailed(t *testing.T) {
-	a, b, c := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b"), resultWithFailedCases(spec.ProxyServiceRecreated, "c")
-	old := reportOf(a, b, c)
-	file, _ := mustUpdateBaseline(t, old, "")
-	for name, now := range map[string]struct {
-		results []result.Result
-		isNew   bool
+const shouldID = spec.ProxyExternalLocalSilent
+
+func resultInState(id spec.ID, title string, state verdict.State, reason verdict.Reason) result.Result {
+	return resultWithFailedCases(id, title).WithOutcomes([]result.Outcome{{Requirement: id, State: state, Reason: reason, Evidence: "why"}})
+}
+
+// jobWith returns the stored report of a run with an expectations file. Like a real run, it skips what the file lists.
+func jobWith(t *testing.T, file string, s Selection, results ...result.Result) *Report {
+	t.Helper()
+	run := Run{Seed: 1, Selection: &s, Expectations: parseUserExpectations(t, file)}
+	s.Expectations, s.EveryLevel, s.BaselineSeed = "f", true, run.Expectations.Seed
+	results = slices.Clone(results)
+	for i, r := range results {
+		if slices.ContainsFunc(run.KnownBugs(), func(k bug.Known) bool { return k.SkipReason != "" && k.Lists(r.Check) }) {
+			results[i] = resultInState(r.Requirements[0], checkid.Title(r.Check), verdict.LeftOut, verdict.Listed)
+		}
+	}
+	r, err := Decode(asJSON(Build(run, results)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func TestAJobFailsOnAnythingThatItsBaselineLacks(t *testing.T) {
+	known, should := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(shouldID, "b", noAnswerOverUDP)
+	blocked, passed := resultInState(spec.ProxyEveryWay, "c", verdict.Inconclusive, verdict.Precondition), resultWithFailedCases(spec.ProxyHairpin, "d")
+	file, _ := mustUpdateBaseline(t, reportOf(known, should, blocked, passed), "")
+	for name, c := range map[string]struct {
+		more result.Result
+		want int
 	}{
-		"the same":                      {[]result.Result{a, b, c}, false},
-		"another check":                 {[]result.Result{a, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP), c}, true},
-		"a check of something else":     {[]result.Result{a, b, resultWithFailedCases(spec.ProxyServiceRecreated, "c", remoteAnswerOverUDP)}, true},
-		"other cases of the check":      {[]result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP, remoteAnswerOverTCP), b, c}, true},
-		"another result of those cases": {[]result.Result{resultWithFailedCases(localDropsID, "a", noAnswerOverUDP), b, c}, true},
+		"the same":                    {should, 0},
+		"the SHOULD in another check": {resultWithFailedCases(shouldID, "e", remoteAnswerOverTCP), 0},
+		"the SHOULD passes":           {resultWithFailedCases(shouldID, "b"), 0},
+		"the MUST in another check":   {resultWithFailedCases(localDropsID, "e", remoteAnswerOverUDP), 1},
+		"another SHOULD":              {resultWithFailedCases(spec.ProxyHealthCheckResponse, "e", noAnswerOverUDP), 1},
+		"another inconclusive result": {resultInState(spec.ProxyEveryWay, "e", verdict.Inconclusive, verdict.Precondition), 2},
 	} {
-		job := Build(Run{Expectations: parseUserExpectations(t, file)}, now.results)
-		for _, r := range []*Report{job, reportOf(now.results...)} {
-			text, _ := mustUpdateBaseline(t, r, file)
-			if got := [...]bool{job.ExitCode() == 1, Regressed(Changes(old, r)), text != file}; got != [...]bool{now.isNew, now.isNew, now.isNew} {
-				t.Errorf("%s: job, diff and update say %v under\n%s", name, got, file)
+		for _, runListed := range []bool{false, true} {
+			job := jobWith(t, file, Selection{RunListed: runListed}, known, blocked, passed, c.more)
+			text, _ := mustUpdateBaseline(t, job, file)
+			if job.ExitCode() != c.want || (text != file) != (c.want != 0) || jobWith(t, text, Selection{}, known, blocked, passed, c.more).ExitCode() != 0 {
+				t.Errorf("%s, --run-listed=%t: exit code %d under\n%s\nand the update is\n%s", name, runListed, job.ExitCode(), file, text)
 			}
-			if exitCodeWith(t, text, now.results...) != 0 {
-				t.Errorf("%s: the update does not accept its own report:\n%s", name, text)
+			for _, render := range []func() ([]byte, error){job.JUnit, job.RequirementsJUnit} {
+				if xml, err := render(); err != nil || strings.Contains(string(xml), "<failure") != (c.want == 1) {
+					t.Errorf("%s: error %v\n%s", name, err, xml)
+				}
 			}
 		}
 	}
 }
 
-func TestABaselineHasAnEntryForEachFailureThatTheReportShows(t *testing.T) {
-	results := []result.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "c", noAnswerOverUDP)}
-	file, _ := mustUpdateBaseline(t, reportOf(results...), "")
-	more := reportOf(append(results, resultWithFailedCases(spec.ProxyExternalIPReachable, "b", remoteAnswerOverUDP))...)
-	if text, _ := mustUpdateBaseline(t, more, file); strings.Count(text, "reason:") != len(more.failureViews()) || strings.Count(text, "{check:") != 3 {
-		t.Errorf("the report shows %d failures, and the file is\n%s", len(more.failureViews()), text)
+func TestAnEmptyFileIsAStrictGate(t *testing.T) {
+	results := []result.Result{resultWithFailedCases(shouldID, "a", noAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b")}
+	job := jobWith(t, "", Selection{}, results...)
+	var summary strings.Builder
+	job.WriteSummary(&summary, Palette{})
+	if reportOf(results...).ExitCode() != 0 || job.Verdict != NewFailure ||
+		!strings.HasPrefix(summary.String(), "verdict: 1 new failure, "+string(shouldID)+" (exit code 1)") {
+		t.Errorf("%s\n%s", job.Verdict, &summary)
 	}
 }
 
-func TestAShrunkCaseIsNotListed(t *testing.T) {
-	file, _ := mustUpdateBaseline(t, reportOf(shrunkFailure(remoteAnswerOverTCP, remoteAnswerOverUDP)), "")
-	if exitCodeWith(t, file, generatedCheckResult(localDropsID, remoteAnswerOverUDP)) != 0 || exitCodeWith(t, file, generatedCheckResult(localDropsID, remoteAnswerOverTCP)) != 1 {
-		t.Errorf("the file must list the case that a job tries:\n%s", file)
+func TestASkippedCheckNeverCountsAsPassed(t *testing.T) {
+	known, hairpin := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b")
+	file, _ := mustUpdateBaseline(t, reportOf(known), "")
+	for name, c := range map[string]struct {
+		others    []result.Result
+		code      int
+		unguarded bool
+	}{
+		"its only check":       {[]result.Result{hairpin}, 0, true},
+		"another check passes": {[]result.Result{resultWithFailedCases(localDropsID, "c")}, 0, false},
+		"nothing else runs":    {nil, 2, true},
+	} {
+		job := jobWith(t, file, Selection{}, append(c.others, known)...)
+		var summary strings.Builder
+		job.WriteSummary(&summary, Palette{})
+		if text := summary.String(); job.ExitCode() != c.code || job.ByID()[localDropsID].Verdict != result.NotJudged ||
+			strings.Contains(text, "unguarded") != c.unguarded || strings.Contains(text, "no new failures, 1 known") != (c.code == 0) {
+			t.Errorf("%s: %+v\n%s", name, job.ByID()[localDropsID], text)
+		}
+		if strict := job.RequiringComplete(); strict.ExitCode() != c.code {
+			t.Errorf("%s: --require-complete exits %d", name, strict.ExitCode())
+		}
+	}
+}
+
+func TestABrokenEnvironmentIsNeverListedOrAccepted(t *testing.T) {
+	known, passed := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b")
+	file, _ := mustUpdateBaseline(t, reportOf(known), "")
+	for _, reason := range []verdict.Reason{verdict.SetupFailed, verdict.Disturbed, verdict.Panicked} {
+		broken := resultInState(localDropsID, "a", verdict.Inconclusive, reason)
+		text, notes := mustUpdateBaseline(t, reportOf(broken, passed), "")
+		if code := jobWith(t, file, Selection{RunListed: true}, broken, passed).ExitCode(); code != 2 || strings.Contains(text, "checks:") ||
+			!strings.Contains(notes, "not listed") {
+			t.Errorf("%s: exit code %d, %s\n%s", reason, code, notes, text)
+		}
+	}
+	if _, _, err := Baseline(BaselineOptions{}, reportOf(resultInState(localDropsID, "a", verdict.Inconclusive, ""))); err == nil {
+		t.Error("a run that decided nothing has a baseline")
 	}
 }
 
 func TestABrokenInvariantIsAcceptedInWhicheverCheckSeesIt(t *testing.T) {
-	asserted := bug.Facts{Field: "spec.type", Observed: bug.Missing}
-	watched := asserted
-	watched.Invariant = true
+	watched := bug.Facts{Field: "spec.type", Observed: bug.Missing, Invariant: true}
 	file, _ := mustUpdateBaseline(t, reportOf(resultWithFailedCases(spec.APITypeChange, "a", watched)), "")
-	if exitCodeWith(t, file, resultWithFailedCases(spec.APITypeChange, "b", watched)) != 0 || exitCodeWith(t, file, resultWithFailedCases(spec.APITypeChange, "b", asserted)) != 1 {
-		t.Errorf("the file must accept the invariant, and no assertion:\n%s", file)
+	if exitCodeWith(t, file, resultWithFailedCases(spec.APITypeChange, "b", watched)) != 0 || strings.Contains(file, "checks:") ||
+		exitCodeWith(t, file, resultWithFailedCases(spec.APITypeChange, "b", bug.Facts{Observed: bug.Accepted})) != 1 {
+		t.Errorf("the file must accept the invariant, and no other wrong result:\n%s", file)
 	}
 }
 
 func TestWhatDiffersBetweenReportsIsIntermittent(t *testing.T) {
 	always, atTimes := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)
+	passed := resultWithFailedCases(localDropsID, "b")
 	for name, c := range map[string]struct {
-		second *Report
-		want   int
+		first, second *Report
+		want          int
 	}{
-		"it passed":      {reportOf(always, resultWithFailedCases(localDropsID, "b")), 1},
-		"it failed too":  {reportOf(always, atTimes), 0},
-		"it did not run": {reportOf(always), 0},
+		"it passed later":  {reportOf(always, atTimes), reportOf(always, passed), 1},
+		"it passed before": {reportOf(always, passed), reportOf(always, atTimes), 1},
+		"it failed too":    {reportOf(always, atTimes), reportOf(always, atTimes), 0},
+		"it did not run":   {reportOf(always, atTimes), reportOf(always), 0},
 	} {
-		text, _, err := Baseline(BaselineOptions{}, reportOf(always, atTimes), c.second)
+		text, _, err := Baseline(BaselineOptions{}, c.first, c.second)
 		if err != nil || strings.Count(string(text), "intermittent: true") != c.want {
 			t.Errorf("%s: error %v\n%s", name, err, text)
 		}
-		job := Build(Run{Expectations: parseUserExpectations(t, string(text))}, []result.Result{always, resultWithFailedCases(localDropsID, "b")})
-		if len(job.ExpectationNotes) != 1-c.want {
-			t.Errorf("%s: a job in which it passes notes %q", name, job.ExpectationNotes)
+		if job := jobWith(t, string(text), Selection{RunListed: true}, always, passed); len(job.ExpectationNotes) != 1-c.want || job.ExitCode() != 0 {
+			t.Errorf("%s: a job in which it passes exits %d, and notes %q", name, job.ExitCode(), job.ExpectationNotes)
 		}
 	}
 }
 
-func TestAFailureOfOnlyALaterReportIsIntermittent(t *testing.T) {
-	always := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
-	first, second := reportOf(always, resultWithFailedCases(localDropsID, "b")), reportOf(always, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP))
-	if text, _, err := Baseline(BaselineOptions{}, first, second); err != nil || strings.Count(string(text), "intermittent: true") != 1 {
-		t.Errorf("error %v\n%s", err, text)
-	}
-}
-
-func TestPruneRemovesWhatRanAgainAndPassed(t *testing.T) {
+func TestPruneRemovesOnlyWhatRanAgainAndPassed(t *testing.T) {
 	a, b := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)
-	other := resultWithFailedCases(spec.AllocUnique, "c", bug.Facts{Observed: bug.Accepted})
-	file, _ := mustUpdateBaseline(t, reportOf(a, b, other), "")
-	passedA, passedB := resultWithFailedCases(localDropsID, "a"), resultWithFailedCases(localDropsID, "b")
+	other := resultWithFailedCases(spec.ProxyHairpin, "c")
+	file, _ := mustUpdateBaseline(t, Build(Run{Seed: 1}, []result.Result{a, b}), "")
+	passedA, passedB, nightly := resultWithFailedCases(localDropsID, "a"), resultWithFailedCases(localDropsID, "b"), Selection{RunListed: true}
+	const confirm, prune = "to confirm a fix, run with --run-listed --seed 1", "--prune"
 	for name, c := range map[string]struct {
-		results        []result.Result
-		entries, lines int
+		file      string
+		selection Selection
+		results   []result.Result
+		left      int
+		jobNote   string
 	}{
-		"fixed":         {[]result.Result{passedA, passedB, other}, 1, 1},
-		"fixed in part": {[]result.Result{passedA, b, other}, 2, 2},
-		"run in part":   {[]result.Result{passedA}, 2, 2},
-		"not run":       {[]result.Result{other}, 2, 3},
+		"fixed":         {file, nightly, []result.Result{passedA, passedB}, 0, prune},
+		"fixed in part": {file, nightly, []result.Result{passedA, b}, 1, prune},
+		"run in part":   {file, nightly, []result.Result{passedA}, 1, prune},
+		"skipped":       {file, Selection{}, []result.Result{passedA, passedB, other}, 2, ""},
+		"not selected":  {file, nightly, []result.Result{other}, 2, ""},
+		"small samples": {file, Selection{RunListed: true, Quick: true, Smoke: true}, []result.Result{passedA, passedB}, 2, confirm},
+		"another seed":  {strings.Replace(file, "seed: 1", "seed: 12", 1), nightly, []result.Result{passedA, passedB}, 2, confirm},
 	} {
-		text, _, err := Baseline(BaselineOptions{Name: "f", Text: []byte(file), Prune: true}, reportOf(c.results...))
-		if err != nil || strings.Count(string(text), "reason:") != c.entries || strings.Count(string(text), "{check:") != c.lines {
-			t.Errorf("%s: error %v\n%s", name, err, text)
+		job := jobWith(t, c.file, c.selection, c.results...)
+		if notes := strings.Join(job.ExpectationNotes, "\n"); job.ExitCode() != 0 || !strings.Contains(notes, c.jobNote) || c.jobNote == "" && notes != "" {
+			t.Errorf("%s: the job exits %d, and notes %q", name, job.ExitCode(), notes)
 		}
-		if kept, notes := mustUpdateBaseline(t, reportOf(c.results...), file); kept != file || strings.Contains(notes, "--prune") != (c.lines < 3) {
+		text, notes, err := Baseline(BaselineOptions{Name: "f", Text: []byte(c.file), Prune: true}, job)
+		if err != nil || strings.Count(string(text), "\n  - ") != c.left || c.left == 2 && !strings.Contains(fmt.Sprint(notes), confirm) {
+			t.Errorf("%s: error %v, notes %q\n%s", name, err, notes, text)
+		}
+		if kept, notes := mustUpdateBaseline(t, job, c.file); kept != c.file || strings.Contains(notes, prune) != (c.left < 2) {
 			t.Errorf("%s: without the flag, the notes are %q\n%s", name, notes, kept)
 		}
-	}
-	before, _, _ := strings.Cut(file, "- requirement: "+string(localDropsID))
-	line := strings.Count(before, "\n") + 1
-	job := Build(Run{Selection: &Selection{Expectations: "f"}, Expectations: parseUserExpectations(t, file)}, []result.Result{passedA, passedB, other})
-	if want := fmt.Sprintf("f:%d: %s did not occur", line, localDropsID); job.ExitCode() != 0 || !strings.Contains(fmt.Sprint(job.ExpectationNotes), want) {
-		t.Errorf("the job exits %d, and its notes lack %q: %q", job.ExitCode(), want, job.ExpectationNotes)
-	}
-}
-
-func TestABugBlocksOnlyItsChecksAndOnlyWhileItShows(t *testing.T) {
-	unknown := func(title string, reason verdict.Reason) result.Result {
-		return resultWithFailedCases(spec.ProxyEveryWay, title).WithOutcomes([]result.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
-	}
-	failed, blocked := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), unknown("b", verdict.Precondition)
-	file, _ := mustUpdateBaseline(t, reportOf(failed, blocked), "")
-	for name, c := range map[string]struct {
-		results []result.Result
-		want    int
-	}{
-		"the same":                {[]result.Result{failed, blocked}, 0},
-		"the bug is not selected": {[]result.Result{blocked}, 0},
-		"the bug is fixed":        {[]result.Result{resultWithFailedCases(localDropsID, "a"), blocked}, 2},
-		"another check":           {[]result.Result{failed, unknown("c", verdict.Precondition)}, 2},
-		"a broken environment":    {[]result.Result{failed, unknown("b", "")}, 2},
-		"a panic":                 {[]result.Result{failed, unknown("b", verdict.Panicked)}, 2},
-		"a bug in that check":     {[]result.Result{failed, resultWithFailedCases(spec.ProxyEveryWay, "b", noAnswerOverUDP)}, 1},
-	} {
-		if got := exitCodeWith(t, file, c.results...); got != c.want {
-			t.Errorf("%s exits %d, want %d, under\n%s", name, got, c.want, file)
-		}
-	}
-	if _, _, err := Baseline(BaselineOptions{}, reportOf(unknown("b", ""))); err == nil {
-		t.Error("a run that decided nothing has a baseline")
 	}
 }
 
 const earlierFormatsYAML = `# Our bugs.
+format: 2
+run: {seed: 7, quick: true, suite: proxy, catalogue: 31} # from main
 deviations:
 # Since 2.3.
-- check: "proxy-external-local-drops: a" # seen in CI
-  cases:
-  - {step: the Service is created, client: external, destination: node port UDP, expected: no answer (dropped), observed: answered}
+- requirement: proxy-external-local-drops
   reason: https://example.com/issues/123 # planned
   expires: 2999-01-31
-  requirement: proxy-external-local-drops
-- requirement: proxy-external-local-drops
-  when: {afterFirstNode: true, localEndpoints: none}
-  observed: answered-by-remote-endpoint
-  reason: https://example.com/issues/123
-  expires: 2999-01-31
-- {requirement: proxy-hairpin, symptom: dropped, reason: not in this run}
-- {requirement: proxy-every-way, symptom: dropped, reason: It failed in the baseline run.}
+  blocks: proxy-every-way-2
+  failures:
+  - {check: proxy-external-local-drops-1, observed: no-answer} # seen in CI
+  - {check: proxy-external-local-drops-1, observed: refused, intermittent: true}
+  - {check: proxy-every-way-4, requirement: proxy-udp-forwarded, observed: no-answer, intermittent: true}
+  - {check: proxy-every-way-5, requirement: proxy-external-local-silent, observed: refused}
+  - {check: invariants, requirement: alloc-unique, observed: allocated-twice}
+- {requirement: proxy-service-removed, check: proxy-service-removed-1, symptom: answered, reason: by its text}
+- {requirement: proxy-hairpin, when: {afterFirstNode: true}, observed: no-answer, reason: not in this run}
 - {requirement: proxy-udp-forwarded, observed: no-answer, reason: written by hand} # ours
 `
 
-func TestAnOldEntryAcceptsNothingUntilItIsConverted(t *testing.T) {
-	results := []result.Result{
-		resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", remoteAnswerOverTCP),
-		resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP),
+func TestAnEarlierFileIsMigratedWhenItIsRead(t *testing.T) {
+	list := parseUserExpectations(t, earlierFormatsYAML)
+	var got []string
+	for _, x := range (&Run{Expectations: list}).deviationsInForce() {
+		got = append(got, fmt.Sprint(x.Requirement, x.Checks.List(), x.Observed.List(), x.Intermittent))
 	}
-	job := Build(Run{Expectations: parseUserExpectations(t, earlierFormatsYAML)}, results)
-	if job.ExitCode() != 1 || !slices.Equal(job.EntriesToConvert, []int{4, 10, 15, 16}) {
-		t.Errorf("the job exits %d, and names the lines %v", job.ExitCode(), job.EntriesToConvert)
+	want := []string{
+		"proxy-external-local-drops[proxy-every-way-2 proxy-external-local-drops-1] [] false", "proxy-external-local-drops[proxy-every-way-4] [] true",
+		"proxy-external-local-silent[] [] false", "alloc-unique[] [allocated-twice] false",
+		"proxy-service-removed[proxy-service-removed-1] [] false", "proxy-udp-forwarded[] [no-answer] false",
 	}
-	text, _ := mustUpdateBaseline(t, job, earlierFormatsYAML)
-	for _, kept := range []string{"# Our bugs.", "# Since 2.3.", "# seen in CI", "# planned", "issues/123", "2999-01-31", "not in this run", "reason: written by hand} # ours"} {
-		if strings.Count(text, kept) != 1 {
-			t.Errorf("want %q once in\n%s", kept, text)
-		}
-	}
-	job = Build(Run{Expectations: parseUserExpectations(t, text)}, results)
-	if again, _ := mustUpdateBaseline(t, job, text); job.ExitCode() != 0 || job.EntriesToConvert != nil || again != text || strings.Count(text, "reason:") != 3 {
-		t.Errorf("the job exits %d under\n%s\nand a second update gives\n%s", job.ExitCode(), text, again)
-	}
-	later := append(slices.Clone(results), resultWithFailedCases(spec.ProxyHairpin, "d", bug.Facts{From: "pod", To: "clusterIP", Observed: bug.WrongPort}))
-	if text, _ = mustUpdateBaseline(t, reportOf(later...), text); strings.Count(text, "reason:") != 3 || exitCodeWith(t, text, later...) != 0 {
-		t.Errorf("a later failure did not get its old reason:\n%s", text)
+	if !slices.Equal(got, want) || list.Seed != 7 || list.Catalogue != 31 {
+		t.Errorf("seed %d, catalogue %d, entries %q", list.Seed, list.Catalogue, got)
 	}
 }
 
-func TestNarrowListsWhatAWrittenEntryAccepts(t *testing.T) {
-	failed := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
-	data, _, err := Baseline(BaselineOptions{Text: []byte(remoteAnswerYAML), Narrow: true}, reportOf(failed))
-	if text := string(data); err != nil || !strings.Contains(text, "issues/123") || exitCodeWith(t, text, failed) != 0 ||
-		exitCodeWith(t, text, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)) != 1 {
-		t.Errorf("%v\n%s", err, text)
+func TestUpdatingAnEarlierFileLosesNothingThatDidNotRun(t *testing.T) {
+	text := []byte(earlierFormatsYAML)
+	for range 2 {
+		var err error
+		if text, _, err = Baseline(BaselineOptions{Text: text, Prune: true}, Build(Run{Seed: 7}, []result.Result{resultWithFailedCases(spec.APITypeChange, "a")})); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, kept := range []string{
+		"# Our bugs.", "# from main", "# Since 2.3.", "# seen in CI", "# planned", "by its text", "afterFirstNode: true}, observed: no-answer, reason: not in this run",
+		"reason: written by hand} # ours", "format: 3", "seed: 7",
+	} {
+		if strings.Count(string(text), kept) != 1 {
+			t.Errorf("want %q once in\n%s", kept, text)
+		}
+	}
+	before, after := parseUserExpectations(t, earlierFormatsYAML), parseUserExpectations(t, string(text))
+	if !slices.Equal(withoutLines(before.Deviations), withoutLines(after.Deviations)) || strings.Contains(string(text), "failures:") {
+		t.Errorf("the entries changed:\n%s", text)
+	}
+	hairpin := resultWithFailedCases(spec.ProxyHairpin, "d", noAnswerOverUDP)
+	filled, _ := mustUpdateBaseline(t, reportOf(hairpin), string(text))
+	if exitCodeWith(t, string(text), hairpin) != 1 || exitCodeWith(t, filled, hairpin) != 0 || strings.Contains(filled, "Not triaged") {
+		t.Errorf("a later failure did not get its old reason:\n%s", filled)
+	}
+}
+
+func TestAListedCheckMayBeWrittenAsAnyReportPrintsIt(t *testing.T) {
+	const entry = "deviations:\n- {requirement: proxy-hairpin, reason: r, checks: %s}"
+	for _, written := range []string{"proxy-hairpin-1", "[proxy-hairpin]", `["proxy-hairpin-1 [10.96.0.0/16]"]`} {
+		if list := parseUserExpectations(t, fmt.Sprintf(entry, written)); list.Deviations[0].Checks != "proxy-hairpin-1" || list.Warnings != nil {
+			t.Errorf("%s: %+v", written, list)
+		}
+	}
+	if list := parseUserExpectations(t, fmt.Sprintf(entry, "proxy-hairpin-99")); !strings.Contains(fmt.Sprint(list.Warnings), "there is no check") {
+		t.Errorf("warnings: %q", list.Warnings)
+	}
+	for _, written := range []string{"[]", "proxy-hairpin-1, observed: no-answer"} {
+		if _, err := ParseExpectations("f", fmt.Appendf(nil, entry, written)); err == nil {
+			t.Errorf("%s is accepted", written)
+		}
 	}
 }
 
@@ -250,7 +311,7 @@ func FuzzExpectationsFile(f *testing.F) {
 	for _, seed := range []string{
 		remoteAnswerYAML, earlierFormatsYAML, emptyBaselineYAML, "deviations:", "{\"deviations\": []}", "\ufeff# none yet\r\nextends: built-in\r\n",
 		"deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a\n- <<: *a\n  reason: s",
-		"deviations:\n- {requirement: proxy-hairpin, reason: r, failures: [{check: proxy-hairpin-1, observed: no-answer}]}",
+		"deviations:\n- {requirement: proxy-hairpin, reason: r, checks: [proxy-hairpin-1]}",
 	} {
 		f.Add([]byte(seed))
 	}

@@ -9,49 +9,37 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 const emptyBaselineYAML = `# Known bugs, for --expectations. Replace each reason with a link to your issue.
-format: 2
+format: 3
 deviations: []
 `
 
 // baselineFile is an expectations file that is being updated, with its YAML nodes, which hold the user's comments.
 type baselineFile struct {
 	entries []*baselineEntry
-	run     *Experiment
 	extends string
+	// seed and catalogue are those of the run that the file was made from.
+	seed      int64
+	catalogue int
 
 	text       []byte
-	storedRun  *Experiment
+	stored     expectationsFile
 	document   yaml.Node
 	root, list *yaml.Node
 }
 
 type baselineEntry struct {
-	fileEntry
-	lines []*baselineLine
+	Expectation
 	// node is nil for a new entry. A changed entry is written anew, with the comments of its old fields above it.
 	node     *yaml.Node
 	comments []string
-	changed  bool
-	// described holds the conditions of an entry that is being converted to a list of failures.
-	converting bool
-	described  Expectation
-}
-
-// baselineLine is one of the failures that an entry lists.
-type baselineLine struct {
-	Expectation
-	entry   *baselineEntry
-	seenIn  []*retester
-	node    *yaml.Node
-	changed bool
+	// added is set if this update wrote the conditions of the entry.
+	changed, added bool
 }
 
 func openBaseline(name string, data []byte) (*baselineFile, error) {
@@ -63,7 +51,8 @@ func openBaseline(name string, data []byte) (*baselineFile, error) {
 	if err = cmp.Or(err, yaml.Unmarshal(f.text, &f.document)); err != nil {
 		return nil, err
 	}
-	f.root, f.run, f.storedRun, f.extends = f.document.Content[0], parsed.Run, parsed.Run, parsed.Extends
+	f.root, f.stored = f.document.Content[0], parsed
+	f.extends, f.seed, f.catalogue = parsed.Extends, parsed.Seed, parsed.Catalogue
 	_, f.list = yamlfile.Member(f.root, "deviations")
 	if f.list == nil {
 		f.list = &yaml.Node{}
@@ -73,59 +62,24 @@ func openBaseline(name string, data []byte) (*baselineFile, error) {
 		return nil, fmt.Errorf("%s: deviations must be a plain list to be updated", name)
 	}
 	for i, stored := range parsed.Deviations {
-		e := &baselineEntry{fileEntry: stored, node: f.list.Content[i]}
-		e.Own, e.Listed = true, e.Failures != nil
-		_, lines := yamlfile.Member(e.node, "failures")
-		for k, failure := range ptr.Deref(e.Failures, nil) {
-			if lines == nil || k >= len(lines.Content) {
-				return nil, fmt.Errorf("%s:%d: failures must be a plain list to be updated", name, e.Line)
-			}
-			l := &baselineLine{Expectation: e.expectationFor(&failure), entry: e, node: lines.Content[k]}
-			l.Intermittent = failure.Intermittent
-			e.lines = append(e.lines, l)
+		stored.Own = true
+		comments := commentsIn(f.list.Content[i])
+		for _, x := range stored.migrated() {
+			changed := stored.isEarlier() && !x.acceptsNothing()
+			f.entries = append(f.entries, &baselineEntry{Expectation: x, node: f.list.Content[i], comments: comments, changed: changed})
+			comments = nil
 		}
-		e.comments = commentsIn(e.node, lines)
-		f.entries = append(f.entries, e)
 	}
 	return f, nil
 }
 
-func (f *baselineFile) newEntry(id spec.ID, symptom string) *baselineEntry {
-	e := &baselineEntry{changed: true}
-	e.Expectation = Expectation{Requirement: id, Reason: strings.TrimSuffix("Not triaged: "+symptom, ": "), Own: true, Listed: true}
-	f.entries = append(f.entries, e)
-	return e
-}
-
-// adopt adds a line to the entry. It does nothing if e is nil.
-func (e *baselineEntry) adopt(l *baselineLine) {
-	if e != nil {
-		l.entry, l.Intermittent, e.lines = e, e.described.Intermittent, append(e.lines, l)
+// set gives a top-level field a value, and keeps its comments. A new field goes before the list of entries.
+func (f *baselineFile) set(field string, value any) {
+	if _, node := yamlfile.Member(f.root, field); node != nil {
+		node.Kind, node.Tag, node.Style, node.Value, node.Content = yaml.ScalarNode, "", 0, fmt.Sprint(value), nil
+		return
 	}
-}
-
-// deviations returns what accepts the failures of the entry: its listed failures, or else the entry itself.
-func (e *baselineEntry) deviations() (all []*Expectation) {
-	if !e.Listed {
-		return []*Expectation{&e.Expectation}
-	}
-	for _, l := range e.lines {
-		all = append(all, new(e.expectationFor(l.listed())))
-	}
-	return all
-}
-
-// isDisposable reports whether the entry holds nothing that a user wrote.
-func (e *baselineEntry) isDisposable() bool {
-	return e.hasGeneratedReason() && len(e.comments) == 0 && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
-}
-
-func (l *baselineLine) listed() *listedFailure {
-	f := &listedFailure{Check: l.Check, Pattern: l.Pattern, Intermittent: l.Intermittent}
-	if l.Requirement != l.entry.Requirement {
-		f.Requirement = l.Requirement
-	}
-	return f
+	f.root.Content = slices.Insert(f.root.Content, slices.Index(f.root.Content, f.list)-1, yamlOf(field), yamlOf(value))
 }
 
 // encode returns the text of the file. That is the original if nothing has changed.
@@ -134,17 +88,23 @@ func (f *baselineFile) encode() ([]byte, error) {
 	for _, e := range f.entries {
 		nodes = append(nodes, e.toYAML())
 	}
-	sameRun := f.run == nil || ptr.Equal(f.run, f.storedRun)
-	if sameRun && slices.Equal(nodes, f.list.Content) {
+	if slices.Equal(nodes, f.list.Content) && (f.stored.Catalogue == 0 || f.stored.Catalogue == f.catalogue) {
 		return f.text, nil
 	}
 	f.list.Kind, f.list.Tag, f.list.Style, f.list.Value, f.list.Content = yaml.SequenceNode, "", 0, "", nodes
-	if _, stored := yamlfile.Member(f.root, "run"); !sameRun && stored != nil {
-		run := yamlOf(f.run)
-		run.LineComment = strings.Join(commentsIn(stored, nil), " ")
-		*stored = *run
-	} else if !sameRun {
-		f.root.Content = slices.Insert(f.root.Content, slices.Index(f.root.Content, f.list)-1, yamlOf("run"), yamlOf(f.run))
+	if key, run := yamlfile.Member(f.root, earlierRunField); key != nil {
+		comments := slices.Concat([]string{f.document.HeadComment}, commentsIn(key), commentsIn(run))
+		f.document.HeadComment = strings.TrimSpace(strings.Join(comments, "\n"))
+		f.root.Content = slices.DeleteFunc(f.root.Content, func(n *yaml.Node) bool { return n == key || n == run })
+	}
+	if f.stored.Format != 0 {
+		f.set("format", expectationsFormat)
+	}
+	if f.seed != 0 {
+		f.set("seed", f.seed)
+	}
+	if f.catalogue != 0 {
+		f.set("catalogue", f.catalogue)
 	}
 	var text bytes.Buffer
 	encoder := yaml.NewEncoder(&text)
@@ -161,45 +121,28 @@ func (f *baselineFile) encode() ([]byte, error) {
 }
 
 func (e *baselineEntry) toYAML() *yaml.Node {
-	if !e.changed && !slices.ContainsFunc(e.lines, func(l *baselineLine) bool { return l.changed }) {
+	if !e.changed {
 		return e.node
 	}
 	x := e.Expectation
-	x.Own, x.Listed, x.Line, x.Check = false, false, 0, checkid.Of(x.Check)
+	x.Own, x.Line, x.Check, x.Checks = false, 0, checkid.Of(x.Check), ""
 	node := yamlOf(x)
 	node.Style, node.HeadComment = 0, strings.Join(e.comments, "\n")
-	if _, blocks := yamlfile.Member(node, "blocks"); blocks != nil {
-		blocks.Style = 0
-	}
-	if !e.Listed {
-		return node
-	}
-	slices.SortStableFunc(e.lines, func(a, b *baselineLine) int {
-		return cmp.Or(cmp.Compare(a.Check, b.Check), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Observed, b.Observed), cmp.Compare(a.Field, b.Field))
-	})
-	list := &yaml.Node{Kind: yaml.SequenceNode}
-	for _, l := range e.lines {
-		line := l.node
-		if l.changed {
-			line = yamlOf(l.listed())
-			line.HeadComment = strings.Join(commentsIn(l.node, nil), "\n")
+	if e.Checks != "" { // one to a line, so that a change is easy to review
+		checks := &yaml.Node{Kind: yaml.SequenceNode}
+		for _, id := range e.Checks.List() {
+			checks.Content = append(checks.Content, yamlOf(id))
 		}
-		list.Content = append(list.Content, line)
+		node.Content = append(node.Content, yamlOf("checks"), checks)
 	}
-	node.Content = append(node.Content, yamlOf("failures"), list)
 	return node
 }
 
-// commentsIn returns the comments of a node and of all nodes below it, but not of the items of the list except.
-func commentsIn(n, except *yaml.Node) (all []string) {
-	if n == nil {
-		return nil
-	}
-	all = []string{n.HeadComment, n.LineComment}
+// commentsIn returns the comments of a node and of all nodes below it.
+func commentsIn(n *yaml.Node) []string {
+	all := []string{n.HeadComment, n.LineComment}
 	for _, child := range n.Content {
-		if n != except {
-			all = append(all, commentsIn(child, except)...)
-		}
+		all = append(all, commentsIn(child)...)
 	}
 	return slices.DeleteFunc(append(all, n.FootComment), func(comment string) bool { return comment == "" })
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -144,6 +145,17 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 		all = append(all, b)
 	}
 	return all
+}
+
+// BehaviorRows returns the results of Behaviors that a summary shows. A run of the proxy suite alone has none for the API server.
+func (r *Report) BehaviorRows() []BehaviorResult {
+	s, onlyProxy := cmp.Or(r.Selection, &Selection{}), []string{string(spec.Proxy)}
+	if !slices.Equal(s.Suites, onlyProxy) && !slices.Equal(s.ClaimedSuites, onlyProxy) {
+		return r.Behaviors()
+	}
+	return slices.DeleteFunc(r.Behaviors(), func(b BehaviorResult) bool {
+		return spec.Default().Get(sixbehaviors.Named(b.Name).DefinedBy[0]).Area != spec.Proxy && len(b.Failed) == 0
+	})
 }
 
 // unclaimedProfilesAndFeatures returns the profiles and features of a behavior's MUSTs that are not claimed, or that the cluster forbids or ignores.

@@ -24,6 +24,8 @@ type failure struct {
 	cases      []bug.Facts
 }
 
+func isMust(id spec.ID) bool { q := spec.Default().Get(id); return q != nil && q.Level == spec.Must }
+
 func (r *Report) failures() []failure { return r.outcomesIn(verdict.Violated) }
 
 func (c *CheckVerdict) failures() []failure { return (&Report{Checks: []CheckVerdict{*c}}).failures() }
@@ -55,12 +57,17 @@ func (f failure) failedCases() []bug.Case {
 }
 
 // notAcceptedBy returns the failures with a case that none of the known deviations accepts, reduced to those cases.
-func notAcceptedBy(deviations []*Expectation, failures []failure) (left []failure) {
+func notAcceptedBy(deviations []*Expectation, failures []failure) []failure {
+	return withoutCases(failures, func(c *bug.Case) bool { return lastAccepting(deviations, c) != nil })
+}
+
+// withoutCases removes the cases that drop accepts from the failures, and the failures that have no case left.
+func withoutCases(failures []failure, drop func(*bug.Case) bool) (left []failure) {
 	for _, f := range failures {
 		cases := f.failedCases()
 		f.cases = nil
 		for i := range cases {
-			if lastAccepting(deviations, &cases[i]) == nil {
+			if !drop(&cases[i]) {
 				f.cases = append(f.cases, cases[i].Facts)
 			}
 		}

@@ -144,14 +144,12 @@ func TestAnEntryForAClosedHealthCheckPortCoversNoWrongStatus(t *testing.T) {
 	}
 }
 
-func TestAnEntryWithoutConditionsAcceptsOnlyOneBug(t *testing.T) {
+func TestAnEntryWithoutConditionsAcceptsAnyFailureOfItsRequirement(t *testing.T) {
 	const file = "deviations: [{requirement: proxy-external-local-drops, reason: r}]"
 	one, other := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", noAnswerOverUDP)
-	if alone, both := exitCodeWith(t, file, one), exitCodeWith(t, file, one, other); alone != 0 || both != 1 {
-		t.Errorf("one bug exits %d, and two exit %d", alone, both)
-	}
-	if text, _ := mustUpdateBaseline(t, Build(Run{}, []result.Result{one, other}), file); exitCodeWith(t, text, one, other) != 0 {
-		t.Errorf("the update does not accept both:\n%s", text)
+	beside := resultWithFailedCases(spec.ProxyEveryWay, "c", noAnswerOverUDP)
+	if own, foreign := exitCodeWith(t, file, one, other), exitCodeWith(t, file, one, beside); own != 0 || foreign != 1 {
+		t.Errorf("its own failures exit %d, and one of another requirement %d", own, foreign)
 	}
 }
 

@@ -27,11 +27,14 @@ func requirementCases(t *testing.T, r *Report) (all []junitCase) {
 	return all
 }
 
-func TestTheRequirementsViewAlwaysHasTheSameCasesAndNamesWhatIsBroken(t *testing.T) {
+func TestTheRequirementsViewHasWhatWasSelectedAndNamesWhatIsBroken(t *testing.T) {
 	id := spec.ProxyInternalLocalNodeEndpoints
-	cases := requirementCases(t, Build(Run{}, []result.Result{ignoredLocalPolicyResult("a", "b"), resultOf(requirement(t, spec.Should), "a", result.NonConformant)}))
-	if !slices.EqualFunc(cases, requirementCases(t, Build(Run{Interrupted: true}, nil)), func(a, b junitCase) bool { return a.Name == b.Name && a.Classname == b.Classname }) {
-		t.Error("an interrupted run has other cases")
+	should := resultOf(requirement(t, spec.Should), "a", result.NonConformant)
+	should.Seconds = 2
+	cases := requirementCases(t, Build(Run{}, []result.Result{ignoredLocalPolicyResult("a", "b"), should}))
+	timedWithReason := func(j junitCase) bool { return j.Time == "2.000" && j.Skipped != nil && j.Skipped.Text != "" }
+	if len(cases) != 3 || !slices.ContainsFunc(cases, timedWithReason) {
+		t.Errorf("want the two requirements and the run, with times and reasons: %+v", cases)
 	}
 	red := slices.DeleteFunc(cases, func(j junitCase) bool { return j.Failure == nil && j.Error == nil })
 	if len(red) != 1 || red[0].Name != string(id)+": "+spec.Default().Get(id).Statement || red[0].Classname != "requirements.traffic-policies" ||

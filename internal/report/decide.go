@@ -32,6 +32,9 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 		Unserved: r.Candidate.Unserved, Missing: r.missingForFullPass(catalogue), CoversDistribution: r.Selection.covers(catalogue, spec.ProfileDistribution),
 		Unfinished: r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0, UnexpectedPass: len(r.UnexpectedPasses) > 0,
 	}
+	for i := range r.Skipped {
+		claim.KnownBroken = append(claim.KnownBroken, r.Skipped[i].Requirement)
+	}
 	if s := r.Selection; s != nil {
 		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial() || len(r.featuresRejectedByAdmission()) > 0
 	}
@@ -85,7 +88,9 @@ func (r *Report) recomputed(deviationsOf func(*CheckVerdict) []*Expectation) *Re
 
 // conclude derives the verdicts, counts and exit code from the check results.
 func (r *Report) conclude(catalogue *spec.Catalogue) {
-	v := r.computeVerdicts(catalogue, verdict.Policy{RequireComplete: r.RequireComplete, Selected: r.selectedParts(catalogue)})
+	v := r.computeVerdicts(catalogue, verdict.Policy{
+		RequireComplete: r.RequireComplete, EveryLevel: r.Selection.failsOnEveryLevel(), Selected: r.selectedParts(catalogue),
+	})
 	r.Objections, r.StoredExitCode = v.Objections, &v.ExitCode
 	for i := range r.Checks {
 		r.Checks[i].storeDecisions(v.Outcomes[i])
@@ -138,11 +143,14 @@ func countsOf(requirements []*verdict.Requirement) (n Counts) {
 // Live computes the verdict of each check as soon as it ends. The verdict is provisional, because a later failure may turn out to be its cause.
 type Live struct {
 	deviations    []*Expectation
+	policy        verdict.Policy
 	failedRecords []verdict.Record
 }
 
 // NewLive returns a Live for a run that has no results yet.
-func NewLive(run Run) *Live { return &Live{deviations: run.deviationsInForce()} }
+func NewLive(run Run) *Live {
+	return &Live{deviations: run.deviationsInForce(), policy: verdict.Policy{EveryLevel: run.Selection.failsOnEveryLevel()}}
+}
 
 // Judge returns the verdict of a check, given the failures seen so far.
 func (l *Live) Judge(res result.Result) *CheckVerdict {
@@ -152,7 +160,7 @@ func (l *Live) Judge(res result.Result) *CheckVerdict {
 	}
 	c.accept(l.deviations)
 	records := append(slices.Clip(l.failedRecords), c.toRecord())
-	c.storeDecisions(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1])
+	c.storeDecisions(verdict.Decide(records, verdict.Claim{}, l.policy, spec.Default()).Outcomes[len(records)-1])
 	if c.Verdict == result.NonConformant {
 		l.failedRecords = records
 	}

@@ -52,10 +52,44 @@ func hasFailureOf(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
-// markRegressions marks a failure as a regression if a baseline (a list of accepted bugs) made from the old report would not accept it. Any other failure is an old
+// wrongResult identifies a kind of failed case. Its check is empty for an invariant or a search, where any check may see it.
+type wrongResult struct {
+	check, observed, field string
+	requirement            spec.ID
+}
+
+func wrongResultOf(c *bug.Case) wrongResult {
+	w := wrongResult{observed: c.Observed, field: c.Field, requirement: cmp.Or(c.Breaks, c.Requirement)}
+	if !c.Invariant && !bug.IsSearch(c.Check) {
+		w.check = c.Check
+	}
+	return w
+}
+
+// notSeenIn reduces the failures to the cases that lack what the earlier cases with the same wrong result share.
+func notSeenIn(earlier []bug.Case, failures []failure) []failure {
+	shared := map[wrongResult]*bug.Pattern{}
+	for i := range earlier {
+		w, p := wrongResultOf(&earlier[i]), earlier[i].Pattern()
+		if p.When = p.When.Defined(); w.check == "" {
+			p = earlier[i].Trigger()
+		}
+		shared[w] = cmp.Or(shared[w], &p)
+		shared[w].Widen(p)
+	}
+	return withoutCases(failures, func(c *bug.Case) bool {
+		if shared[wrongResult{check: c.Check, requirement: c.Requirement}] != nil { // the report does not say how its cases failed
+			return true
+		}
+		p := shared[wrongResultOf(c)]
+		return p != nil && p.Matches(c.Facts)
+	})
+}
+
+// markRegressions marks a failure as a regression if the old report has no such wrong result in that check. Any other failure is an old
 // bug, even if it is now reported under a requirement that passed before.
 func (d *bugDiff) markRegressions() {
-	failures, newFailures := d.now.failures, notAcceptedBy(d.old.listedFailures(), d.now.failures)
+	failures, newFailures := d.now.failures, notSeenIn(d.old.failedCases, d.now.failures)
 	was, is := d.old.ByID(), d.now.ResultsByID()
 	for i := range d.changes {
 		c, id := &d.changes[i], d.changes[i].Requirement
@@ -68,7 +102,7 @@ func (d *bugDiff) markRegressions() {
 		d.markChanged(f.Requirement, Regression)
 	}
 	d.setBugNames(d.now.Report, newFailures)
-	found := d.now.experiment()
+	found := d.now.samples()
 	_, untried := d.now.splitRegressions(newFailures, func(f failure) bool { return d.old.whyNotTried(d.old.resultOfSameCheck(f, d.now), f, found) == "" })
 	for _, id := range untried {
 		d.changeOf(id).Untried = true

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/utils/ptr"
-
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/deviation"
@@ -19,7 +17,7 @@ import (
 )
 
 // expectationsFormat is the highest value of the field format that this release reads.
-const expectationsFormat = 2
+const expectationsFormat = 3
 
 // The values of the field extends. The first is the default.
 const (
@@ -31,49 +29,27 @@ const (
 type expectationsFile struct {
 	Format     int         `json:"format"`
 	Extends    string      `json:"extends"`
-	Run        *Experiment `json:"run"`
+	Seed       int64       `json:"seed"`
+	Catalogue  int         `json:"catalogue"`
 	Deviations []fileEntry `json:"deviations"`
-	// These two have no effect.
-	BuiltIn              bool `json:"builtIn"`
-	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass"`
+	earlierFileFields
 
 	warnings []string
 }
 
-// fileEntry is one bug. It either describes the cases that fail, or lists the failures of a run.
+// fileEntry is one bug, as it is written.
 type fileEntry struct {
 	Expectation
-	Failures *[]listedFailure `json:"failures,omitempty"`
+	Failures *[]earlierFailure `json:"failures,omitempty"`
 }
 
-// listedFailure is a wrong result of one check, with what its failed cases share.
-type listedFailure struct {
-	Check string `json:"check"`
-	// Requirement defaults to that of the entry.
-	Requirement spec.ID `json:"requirement,omitempty"`
-	bug.Pattern
-	Intermittent bool `json:"intermittent,omitempty"`
-}
-
-// expectationFor returns the known deviation that accepts one of the entry's listed failures.
-func (e *fileEntry) expectationFor(f *listedFailure) Expectation {
-	x := e.Expectation
-	x.Listed, x.Check, x.Requirement, x.Pattern, x.Intermittent = true, f.Check, cmp.Or(f.Requirement, e.Requirement), f.Pattern, e.Intermittent || f.Intermittent
-	return x
-}
-
-// expectations returns a known deviation for each entry, followed by one for each failure that it lists.
 func (f *expectationsFile) expectations(own bool) Expectations {
-	list := Expectations{Extends: f.Extends, Run: f.Run, Warnings: f.warnings}
+	list := Expectations{Extends: f.Extends, Seed: f.Seed, Catalogue: f.Catalogue, Warnings: f.warnings}
 	for _, e := range f.Deviations {
-		e.Own, e.Listed = own, e.Failures != nil
-		if !own {
+		if e.Own = own; !own {
 			e.Line = 0
 		}
-		list.Deviations = append(list.Deviations, e.Expectation)
-		for _, failure := range ptr.Deref(e.Failures, nil) {
-			list.Deviations = append(list.Deviations, e.expectationFor(&failure))
-		}
+		list.Deviations = append(list.Deviations, e.migrated()...)
 	}
 	return list
 }
@@ -99,24 +75,13 @@ func parseExpectations(name string, data []byte) (f expectationsFile, err error)
 		return expectationsFile{}, err
 	}
 	f.warnings = warnings
-	ignored := func(set bool, field, advice string) {
-		if key, _ := yamlfile.Member(root, field); set && key != nil {
-			f.warnings = append(f.warnings, fmt.Sprintf("%s:%d: %s has no effect in a file; %s", name, key.Line, field, advice))
-		}
-	}
-	ignored(f.FailOnUnexpectedPass, "failOnUnexpectedPass", "use the flag --fail-on-unexpected-pass")
-	ignored(f.BuiltIn, "builtIn", "remove it")
+	f.migrate(name, root)
 	var problems []error
-	if f.Format != 0 && f.Format != expectationsFormat {
+	if f.Format != 0 && (f.Format < 2 || f.Format > expectationsFormat) {
 		problems = append(problems, fmt.Errorf("%s: format is %d; use %d, or upgrade this program if a later release wrote the file", name, f.Format, expectationsFormat))
 	}
 	if !slices.Contains([]string{"", extendsBuiltIn, extendsNone}, f.Extends) {
 		problems = append(problems, fmt.Errorf("%s: extends is %q; use %q to turn off the built-in known deviations, or omit it", name, f.Extends, extendsNone))
-	}
-	if f.Run != nil {
-		if err := f.Run.validate(); err != nil {
-			problems = append(problems, fmt.Errorf("%s: run: %w; correct or remove it", name, err))
-		}
 	}
 	_, list := yamlfile.Member(root, "deviations")
 	for i := range f.Deviations {
@@ -128,8 +93,25 @@ func parseExpectations(name string, data []byte) (f expectationsFile, err error)
 		if e.Check != "" {
 			e.Check = checkid.Resolve(e.Check)
 		}
+		for _, unknown := range e.resolveChecks() {
+			f.warnings = append(f.warnings, fmt.Sprintf("%s:%d: there is no check %q; `conformance list` shows their IDs", name, line, unknown))
+		}
 	}
 	return f, errors.Join(problems...)
+}
+
+// resolveChecks replaces the listed checks by their IDs, since reports also print their names, and returns those that do not exist.
+func (e *fileEntry) resolveChecks() (unknown []string) {
+	ids := e.Checks.List()
+	for i, written := range ids {
+		name := checkid.Resolve(written)
+		name = cmp.Or(checkid.NameInJUnit(name), name)
+		if ids[i] = checkid.Of(name); checkid.Title(name) == "" {
+			unknown = append(unknown, written)
+		}
+	}
+	e.Checks = bug.SetOf(ids...)
+	return unknown
 }
 
 func (e *fileEntry) problems() (problems []error) {
@@ -143,19 +125,9 @@ func (e *fileEntry) problems() (problems []error) {
 	described := e.Pattern
 	described.When = withoutRetiredSettings(described.When)
 	problems = append(problems, described.Problems()...)
-	if e.Failures == nil {
-		bad(e.Typed() && e.Observed == "", "observed is required, or the entry would cover other bugs; `conformance report baseline` shows its value")
-	} else {
-		bad(e.Check != "" || e.Pattern != bug.Pattern{Blocks: e.Blocks} || e.needsConversion(), "an entry with failures has no conditions of its own; move them to the failures")
-	}
-	for _, f := range ptr.Deref(e.Failures, nil) {
-		bad(f.Check == "", "each of the failures needs a check, such as proxy-hairpin-1")
-		bad(f.Requirement != "" && spec.Default().Get(f.Requirement) == nil, "%s: unknown requirement %q", f.Check, f.Requirement)
-		bad(f.Also+f.Blocks != "", "%s: one of the failures cannot have also or blocks", f.Check)
-		for _, err := range f.Problems() {
-			bad(true, "%s: %w", f.Check, err)
-		}
-	}
+	problems = append(problems, e.earlierProblems()...)
+	bad(e.Checks != "" && (e.Typed() || e.Check != ""), "an entry with checks accepts any failure of them; remove its conditions, or the checks")
+	bad(e.Checks == "" && e.Typed() && e.Observed == "", "observed is required, or the entry would cover other bugs; report.json has its value")
 	bad(e.Reason == "", "a reason is required")
 	bad(e.Class != "" && !slices.Contains(deviation.Classes, e.Class), "unknown class %q; use one of %v, or omit it", e.Class, deviation.Classes)
 	_, err := kubeversion.ParseConstraint(e.Versions)

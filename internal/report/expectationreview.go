@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -15,57 +16,25 @@ import (
 // applyExpectations accepts the failures that the run's known deviations cover. A shard stores the entries and does not review them, because that
 // needs the results of all shards.
 func (r *Report) applyExpectations(run *Run) {
-	m, inForce := r.newRetester(), run.deviationsInForce()
-	var usable []*Expectation
-	for _, entry := range entriesOf(inForce) {
-		x := entry[0]
-		switch {
-		case m.standsForSeveralBugs(x, inForce):
-			r.EntriesToConvert = append(r.EntriesToConvert, x.Line)
-			continue
-		case x.Blocks != "" && !slices.ContainsFunc(entry, m.shows) && m.ranChecksOf(entry): // a bug that is gone blocks nothing
-			entry[0] = new(*x)
-			entry[0].Blocks = ""
-		}
-		usable = append(usable, entry...)
+	m, inForce, list := r.newRetester(), run.deviationsInForce(), &run.Expectations
+	var entries []Expectation
+	for _, x := range inForce {
+		entries = append(entries, *x)
 	}
 	for i := range r.Checks {
-		r.Checks[i].accept(usable)
+		r.Checks[i].accept(inForce)
 	}
-	list := &run.Expectations
+	r.noteSkipped(entries)
 	if run.Selection.ofShard() {
 		r.Expectations, r.FailOnUnexpectedPass = list.Deviations, list.FailOnUnexpectedPass
-	} else {
-		r.noteOtherSymptoms(usable)
-		r.noteFailuresOfSkippedRequirements()
+		return
 	}
-	all := make([]*Expectation, len(list.Deviations))
-	for i := range all {
-		all[i] = &list.Deviations[i]
+	r.noteOtherSymptoms(inForce)
+	r.noteFailuresOfSkippedRequirements()
+	failing := m.failingChecks(inForce)
+	for i := range list.Deviations {
+		m.review(&list.Deviations[i], run, failing)
 	}
-	for _, entry := range entriesOf(all) {
-		if x := entry[0]; x.needsConversion() {
-			r.EntriesToConvert = append(r.EntriesToConvert, x.Line)
-		} else if !run.Selection.ofShard() {
-			m.review(entry, run)
-		}
-	}
-	if r.EntriesToConvert = union(r.EntriesToConvert); len(r.EntriesToConvert) > 0 {
-		r.noteExpectation("%s:%d: this entry accepts nothing until `conformance report baseline REPORT --update FILE` has converted it (%d in all)",
-			r.list(), r.EntriesToConvert[0], len(r.EntriesToConvert))
-	}
-}
-
-// entriesOf groups known deviations by their entry in the file. The first of each group is the entry, and the others are its listed failures.
-func entriesOf(deviations []*Expectation) (entries [][]*Expectation) {
-	for _, x := range deviations {
-		if last := len(entries) - 1; x.Listed && x.Check != "" && last >= 0 {
-			entries[last] = append(entries[last], x)
-		} else {
-			entries = append(entries, []*Expectation{x})
-		}
-	}
-	return entries
 }
 
 // shows reports whether the known deviation accepts a case that failed in the run.
@@ -74,67 +43,64 @@ func (m *retester) shows(x *Expectation) bool {
 	return slices.ContainsFunc(m.failedCases, func(c bug.Case) bool { return k.Accepts(&c) })
 }
 
-// standsForSeveralBugs reports whether x is an entry without conditions that would accept different wrong results which no other entry describes.
-func (m *retester) standsForSeveralBugs(x *Expectation, others []*Expectation) bool {
-	if !x.Own || x.Listed || x.Typed() {
-		return false
-	}
-	others = slices.DeleteFunc(slices.Clone(others), func(other *Expectation) bool { return !other.Listed && !other.Typed() })
-	results := map[bug.Facts]bool{}
-	for i := range m.failedCases {
-		if c := &m.failedCases[i]; x.known().Accepts(c) && lastAccepting(others, c) == nil {
-			results[bug.Facts{Request: c.Request, Field: c.Field, Observed: c.Observed}] = true
-		}
-	}
-	return len(results) > 1
-}
-
-// ranChecksOf reports whether the run decided every check in which the bug of an entry can show.
-func (m *retester) ranChecksOf(entry []*Expectation) bool {
-	if !entry[0].Listed {
-		return m.retestedCasesOf(entry[0])
-	}
-	return !slices.ContainsFunc(entry[1:], func(x *Expectation) bool { return x.Check != bug.Invariants && !m.decidedCheckOf(x) })
-}
-
 // isGone reports whether the run tried the cases of a known deviation again, and they did not fail in that way.
 func (m *retester) isGone(x *Expectation) bool {
 	if x.excludes(&m.Candidate) != "" || m.shows(x) || !m.retestedCasesOf(x) {
 		return false
 	}
 	k := x.known()
-	return x.Listed || len(m.passedOnCIDRs[x.Requirement]) > 0 && m.passedInCheckOf(x) && !slices.ContainsFunc(m.failedCases, func(c bug.Case) bool {
+	return len(m.passedOnCIDRs[x.Requirement]) > 0 && m.passedInCheckOf(x) && !slices.ContainsFunc(m.failedCases, func(c bug.Case) bool {
 		return k.AppliesTo(c.Check) && (k.Names(c.Requirement) || k.Names(c.Breaks)) && x.Observed.Has(c.Observed) // the bug may have met other cases
 	})
 }
 
 // review adds a note, or an unexpected pass, if an entry is out of date.
-func (m *retester) review(entry []*Expectation, run *Run) {
-	x, strict := entry[0], run.Expectations.FailOnUnexpectedPass
-	expected := slices.DeleteFunc(slices.Clone(entry), func(y *Expectation) bool { return y.Intermittent || y.Listed && y.Check == "" })
-	gone := slices.DeleteFunc(slices.Clone(expected), func(y *Expectation) bool { return y.Universal || !m.isGone(y) })
-	whole := len(gone) > 0 && len(gone) == len(expected) && !slices.ContainsFunc(entry, m.shows)
-	place := fmt.Sprintf("%s:%d: %s", m.list(), x.Line, x.Requirement)
+func (m *retester) review(x *Expectation, run *Run, failing map[string]bool) {
+	strict, place := run.Expectations.FailOnUnexpectedPass, fmt.Sprintf("%s:%d: %s", m.list(), x.Line, x.Requirement)
+	gone := !x.Intermittent && !x.Universal && x.Checks == "" && m.isGone(x)
 	switch excluded := x.excludes(&m.Candidate); {
 	case x.Own && x.expired(run.Started):
 		m.noteExpectation("%s expired on %s and no longer covers failures; extend or remove it", place, x.Expires)
-	case whole && (strict || x.Own && !x.Listed && !x.Typed()):
+	case x.acceptsNothing():
+		m.noteExpectation("%s is in an earlier format and accepts nothing; `report baseline REPORT --update FILE` lists its checks", place)
+	case x.Checks != "" && excluded == "":
+		m.reviewListed(x, place, strict, failing)
+	case gone && x.Own && !m.canShowFix(cmp.Or(m.Selection, &Selection{}).BaselineSeed):
+	case gone && strict:
 		m.UnexpectedPasses = append(m.UnexpectedPasses, *x)
-	case whole && !x.Own:
+	case gone && !x.Own:
 		m.noteExpectation("built-in known deviation %s did not occur; this build may include a fix", x.Requirement)
-	case whole:
+	case gone:
 		m.UnusedExpectations = append(m.UnusedExpectations, *x)
 		m.noteExpectation("%s did not occur; if the bug is fixed, %s removes it", place, pruneCommand)
-	case len(gone) > 0:
-		m.noteExpectation("%s: %d of its %d failures did not occur; %s removes them", place, len(gone), len(entry)-1, pruneCommand)
 	case !x.Own:
 		if strict && !x.Universal && excluded == "" && x.expired(run.Started) && len(m.checksOf(x.Requirement)) > 0 {
 			m.noteExpectation("built-in known deviation %s has been due for review since %s", x.Requirement, x.Expires)
 		}
-	case !x.Listed && !m.shows(x) || excluded != "":
+	case !m.shows(x) || excluded != "":
 		if cause := m.whyUnmatched(x); cause != "" {
 			m.noteExpectation("%s matches nothing: %s", place, cause)
 		}
+	}
+}
+
+// reviewListed names the checks of an entry that ran and passed.
+func (m *retester) reviewListed(x *Expectation, place string, strict bool, failing map[string]bool) {
+	passed := *x
+	passed.Checks = bug.SetOf(slices.DeleteFunc(x.Checks.List(), func(id string) bool { return failing[id] || !m.decided(id) })...)
+	if x.Intermittent || passed.Checks == "" {
+		return
+	}
+	names := strings.Join(passed.Checks.List(), ", ")
+	if seed := cmp.Or(m.Selection, &Selection{}).BaselineSeed; !m.canShowFix(seed) {
+		m.noteExpectation("%s: %s passed, but with other samples; %s", place, names, confirmAdvice(x, seed))
+		return
+	}
+	m.noteExpectation("%s: now passing: %s; %s removes that", place, names, pruneCommand)
+	if strict {
+		m.UnexpectedPasses = append(m.UnexpectedPasses, passed)
+	} else {
+		m.UnusedExpectations = append(m.UnusedExpectations, passed)
 	}
 }
 
@@ -161,7 +127,7 @@ func (r *Report) noteOtherSymptoms(deviations []*Expectation) {
 	reported := map[spec.ID]bool{}
 	for _, f := range notAcceptedBy(deviations, r.failures()) {
 		i := slices.IndexFunc(deviations, func(x *Expectation) bool { return x.known().Names(f.Requirement) && x.known().AppliesTo(f.check.Check) })
-		if i >= 0 && !reported[f.Requirement] {
+		if i >= 0 && deviations[i].Checks == "" && !reported[f.Requirement] {
 			x, place := deviations[i], "the built-in known deviation"
 			if x.Own {
 				place = fmt.Sprintf("%s:%d: the known deviation", r.list(), x.Line)

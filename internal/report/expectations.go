@@ -1,6 +1,7 @@
 package report
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,9 +28,9 @@ type Expectation struct {
 	bug.Pattern
 	// Check is a glob on the name of the check ("*" any text, "?" any character); empty means every check of the requirement.
 	Check string `json:"check,omitempty"`
-	// Listed marks one of the failures that a baseline lists for a bug. Check is then the ID of a check.
-	Listed bool `json:"listed,omitempty"`
-	textConditions
+	// Checks are the IDs of the checks that the bug fails. A run skips them, unless Selection.RunListed is set.
+	Checks bug.Set `json:"checks,omitempty"`
+	earlierEntryFields
 	// Versions is the constraint on the candidate's version (spec.ParseVersions); empty means all.
 	Versions string `json:"versions,omitempty"`
 	// ProxyMode is the mode of kube-proxy that deviates (candidate.Description); empty means all.
@@ -44,7 +45,7 @@ type Expectation struct {
 	Source string `json:"source,omitempty"`
 	// Link leads to the issue where it is discussed.
 	Link string `json:"link,omitempty"`
-	// Own is set on the entries of the user's file, and Line says where the entry begins. The listed failures of one entry share a Line.
+	// Own is set on the entries of the user's file, and Line says where the entry begins.
 	Own  bool `json:"own,omitempty"`
 	Line int  `json:"line,omitempty"`
 	// Universal is set by the run. Kubernetes fails the check in its default configuration, so the entry excuses every
@@ -62,12 +63,27 @@ type Expectations struct {
 	Deviations []Expectation `json:"deviations"`
 	// Extends is "none" in a file that replaces the built-in known deviations. Other files add to them.
 	Extends string `json:"extends,omitempty"`
-	// Run is the run that a baseline was made from. It is nil in other files.
-	Run *Experiment `json:"run,omitempty"`
+	// Seed and Catalogue are those of the run that a baseline was made from. They are zero in other files.
+	Seed      int64 `json:"seed,omitempty"`
+	Catalogue int   `json:"-"`
 	// FailOnUnexpectedPass fails the run when the bug of an entry does not occur.
 	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
 	// Warnings name the parts of a file that have no effect.
 	Warnings []string `json:"-"`
+}
+
+// Digest returns a hash of the expectations. It does not depend on the comments or layout of their file.
+func (e Expectations) Digest() string {
+	e.Deviations = withoutLines(e.Deviations)
+	return fmt.Sprintf("sha256:%x", sha256.Sum256(asJSON(e)))
+}
+
+func withoutLines(deviations []Expectation) []Expectation {
+	deviations = slices.Clone(deviations)
+	for i := range deviations {
+		deviations[i].Line = 0
+	}
+	return deviations
 }
 
 // WithBuiltIn returns the list with the built-in known deviations of the implementation, unless it turns them off.
@@ -188,7 +204,9 @@ func CheckPublished() error {
 }
 
 func (x *Expectation) known() *bug.Known {
-	return &bug.Known{Bug: bug.Bug{Requirement: x.Requirement, Pattern: x.Pattern}, Check: x.Check, AlsoChecks: x.rewordedChecks(), Own: x.Own, Listed: x.Listed}
+	return &bug.Known{
+		Bug: bug.Bug{Requirement: x.Requirement, Pattern: x.Pattern}, Check: x.Check, AlsoChecks: x.rewordedChecks(), Own: x.Own, Checks: x.Checks,
+	}
 }
 
 // AppliesTo reports whether the version and the proxy mode of an implementation are those of the expectation.
@@ -219,7 +237,7 @@ func (x *Expectation) expired(now time.Time) bool {
 // deviationsInForce returns the known deviations that can accept a failure of the run. Users cannot edit a built-in list, so its entries never expire.
 func (run *Run) deviationsInForce() (all []*Expectation) {
 	for i := range run.Expectations.Deviations {
-		if x := &run.Expectations.Deviations[i]; x.excludes(&run.Candidate) == "" && !x.needsConversion() && (!x.Own || !x.expired(run.Started)) {
+		if x := &run.Expectations.Deviations[i]; x.excludes(&run.Candidate) == "" && !x.acceptsNothing() && (!x.Own || !x.expired(run.Started)) {
 			all = append(all, x)
 		}
 	}
@@ -229,7 +247,11 @@ func (run *Run) deviationsInForce() (all []*Expectation) {
 // KnownBugs returns the known deviations that are in force, in the form of check.Setup.KnownBugs.
 func (run *Run) KnownBugs() (all []bug.Known) {
 	for _, x := range run.deviationsInForce() {
-		all = append(all, *x.known())
+		k := x.known()
+		if x.Checks != "" && (run.Selection == nil || !run.Selection.RunListed) {
+			k.SkipReason = x.Reason
+		}
+		all = append(all, *k)
 	}
 	return all
 }

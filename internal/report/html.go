@@ -135,7 +135,7 @@ type checkView struct {
 }
 
 var cssClassByVerdict = map[result.Verdict]string{
-	result.Conformant: "good", result.NonConformant: "bad", result.Blocked: "unknown", result.Unknown: "unknown", result.NotJudged: "unjudged", result.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad",
+	result.Conformant: "good", result.NonConformant: "bad", result.Blocked: "unknown", result.Unknown: "unknown", result.NotJudged: "unjudged", result.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad", NewFailure: "bad",
 }
 
 // ClassOf returns the CSS class of a verdict.

@@ -52,6 +52,8 @@ type junitCase struct {
 	Output    string        `xml:"system-out,omitempty"`
 	// Flaky follows the output, where the verification of a report stops reading a test case.
 	Flaky []junitMessage `xml:"flakyFailure"`
+
+	seconds float64
 }
 
 type junitMessage struct {
@@ -74,7 +76,7 @@ func (s *junitSuite) add(j junitCase, took float64) {
 	case j.Skipped != nil:
 		s.Skipped++
 	}
-	if m := cmp.Or(j.Failure, j.Error); m != nil && m.Text == "" { // GitLab shows only the body
+	if m := cmp.Or(j.Failure, j.Error, j.Skipped); m != nil && m.Text == "" { // GitLab shows only the body
 		m.Text = m.Message
 	}
 	s.Tests++

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// RequirementsJUnit renders the report as JUnit XML with a test case for each testable requirement of its catalogue, grouped by behavior, and one for
-// the run. The set of cases does not depend on what the run selected or found. The file contains a failure or an error if and only if the exit code
+// RequirementsJUnit renders the report as JUnit XML with a test case for each requirement of the selected checks, grouped by behavior, and one for
+// the run. The file contains a failure or an error if and only if the exit code
 // is not 0.
 func (r *Report) RequirementsJUnit() ([]byte, error) {
 	return r.requirementsJUnit(func(id spec.ID, statement string) string { return strings.TrimSuffix(string(id)+": "+statement, ": ") })
@@ -32,12 +32,18 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 	for _, b := range sixbehaviors.All() {
 		groups = append(groups, b.Name)
 	}
+	took := map[spec.ID]float64{}
+	for i := range r.Checks {
+		for _, id := range r.Checks[i].Requirements { // they share the time of their check
+			took[id] += r.Checks[i].Seconds / float64(len(r.Checks[i].Requirements))
+		}
+	}
 	results, cases, explained := r.ResultsByID(), map[string][]junitCase{}, r.ExitCode() == ExitConformant
 	for _, q := range r.catalogue().Requirements {
 		if known := spec.Default().Get(q.ID); known != nil { // the catalogues of earlier releases omit the requirement's text
-			q.Statement, q.Unchecked = known.Statement, known.Unchecked
+			q.Statement = known.Statement
 		}
-		if q.Unchecked != "" && results[q.ID].ID == "" {
+		if results[q.ID].ID == "" {
 			continue
 		}
 		group := cmp.Or(sixbehaviors.Of(q.ID), "other-"+string(q.Area))
@@ -45,7 +51,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 			groups = append(groups, group)
 		}
 		j := r.requirementCase(results[q.ID])
-		j.Name = name(q.ID, q.Statement)
+		j.Name, j.seconds = name(q.ID, q.Statement), took[q.ID]
 		explained = explained || j.Failure != nil || j.Error != nil && r.ExitCode() != ExitNonConformant
 		cases[group] = append(cases[group], j)
 	}
@@ -56,24 +62,24 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 		s := r.junitSuite(group, properties)
 		for _, j := range cases[group] {
 			j.Classname = "requirements." + group
-			s.add(j, 0) // requirements share checks, so none has a duration of its own
+			s.add(j, j.seconds)
 		}
 		suites = append(suites, s)
 	}
 	return r.junitFile(suites)
 }
 
-// requirementCase returns the JUnit test case of a requirement. v is the zero value if the requirement has no result.
+// requirementCase returns the JUnit test case of a requirement.
 func (r *Report) requirementCase(v RequirementVerdict) junitCase {
-	switch v.Verdict {
-	case result.Conformant:
+	if v.Verdict == result.Conformant {
 		var j junitCase
 		for _, c := range r.checksOf(v.ID) {
 			j.Output, j.Flaky = j.Output+c.retryText(), append(j.Flaky, c.flakyFailures()...)
 		}
 		return j
-	case "":
-		return junitCase{Skipped: &junitMessage{Message: "not tested: none of its checks ran"}}
+	}
+	if i := slices.IndexFunc(r.Skipped, func(x Expectation) bool { return x.Requirement == v.ID }); i >= 0 && v.Verdict == result.NotJudged {
+		return junitCase{Skipped: &junitMessage{Message: printable("known deviation: " + oneLine(r.Skipped[i].Reason))}}
 	}
 	m := &junitMessage{Message: printable(r.Why(v.ID, v.Verdict))}
 	checks, _ := r.FailedChecks(v.ID) // on error, checks is empty
@@ -89,7 +95,7 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	case v.isUntestedOrInapplicable():
 	case v.Verdict == result.Unknown && r.stoppedAfterFailure() && r.wasOnlyInterrupted(v.ID):
 		status = "not tested"
-	case v.Level != spec.Must:
+	case v.Level != spec.Must && (v.Verdict != result.NonConformant || !r.Selection.failsOnEveryLevel()):
 		status += ", but only a " + string(v.Level)
 	case v.Verdict == result.NonConformant:
 		m.Type = string(v.Verdict)

@@ -96,7 +96,7 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 			r.Expectations = parseUserExpectations(t, string(file))
 		}
 		want := verdictsAsJSON(Build(r.Run, r.results))
-		listed := asJSON(Build(r.Run, r.results).newRetester().listedFailures())
+		listed, _, _ := Baseline(BaselineOptions{}, Build(r.Run, r.results))
 		for i, result := range r.results {
 			for k := range result.Outcomes {
 				if o := &result.Outcomes[k]; o.State != verdict.Held {
@@ -116,7 +116,7 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 		if got := verdictsAsJSON(Build(r.Run, r.results)); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
-		if got := asJSON(Build(r.Run, r.results).newRetester().listedFailures()); !bytes.Equal(got, listed) {
+		if got, _, _ := Baseline(BaselineOptions{}, Build(r.Run, r.results)); !bytes.Equal(got, listed) {
 			t.Errorf("a baseline lists\n%s\nand listed\n%s", got, listed)
 		}
 	})
@@ -183,15 +183,14 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 		if code := Build(r.Run, r.results).ExitCode(); err != nil || code == ExitNonConformant {
 			t.Errorf("exit code %d under its own baseline: %v\n%s", code, err, file)
 		}
-		for _, res := range r.results {
-			for _, o := range res.Outcomes {
-				if o.State == verdict.Violated && res.Check == r.checkThatFailedMust() {
-					o.Observations[0].Facts.Observed = bug.WrongPort
-				}
+		failed := r.checkThatFailedMust()
+		for i := range r.results {
+			if r.results[i].Check == failed {
+				r.results[i].Check += " again"
 			}
 		}
 		if Build(r.Run, r.results).ExitCode() != ExitNonConformant {
-			t.Errorf("the baseline covers another symptom:\n%s", file)
+			t.Errorf("the baseline covers another check:\n%s", file)
 		}
 	})
 }

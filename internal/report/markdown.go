@@ -49,7 +49,7 @@ func (r *Report) Markdown() ([]byte, error) {
 
 func (r *Report) writeMarkdownSummary(b *strings.Builder) {
 	b.WriteString("| behavior | result |\n|---|---|\n")
-	for _, x := range r.Behaviors() {
+	for _, x := range r.BehaviorRows() {
 		fmt.Fprintf(b, "| %s | %s |\n", words.Say(x.Name), MarkdownText(x.String()))
 	}
 	b.WriteString("\n")

@@ -17,7 +17,7 @@ import (
 
 var (
 	checkVerdicts = []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotJudged, result.NotApplicable}
-	runVerdicts   = append([]result.Verdict{"", InPart, AsExpected, Unlisted}, checkVerdicts...)
+	runVerdicts   = append([]result.Verdict{"", InPart, AsExpected, Unlisted, NewFailure}, checkVerdicts...)
 )
 
 // catalogue returns the version of the requirement catalogue that the report was written with, or the current one if that version is unknown.

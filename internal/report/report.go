@@ -26,7 +26,7 @@ import (
 const SchemaVersion = 2
 
 // currentRevision is the Revision of a new report. A report with an earlier one is migrated when it is read.
-const currentRevision = 7
+const currentRevision = 8
 
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
@@ -42,7 +42,7 @@ type Report struct {
 	Revision int `json:"revision,omitempty"`
 	// Submitter is who has the implementation judged.
 	Submitter *Submitter `json:"submitter,omitempty"`
-	// Verdict is the worst verdict over all MUST requirements, known deviations left aside, or one of InPart, AsExpected and Unlisted.
+	// Verdict is the worst verdict over all MUST requirements, known deviations left aside, or one of InPart, AsExpected, Unlisted and NewFailure.
 	Verdict result.Verdict `json:"verdict"`
 	// StoredExitCode is the exit code of the run; see ExitCode.
 	StoredExitCode *int `json:"exitCode,omitempty"`
@@ -88,8 +88,8 @@ type Report struct {
 	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
 	// ExpectationNotes describe known deviations that have expired, matched nothing, or are built in and passed. They do not affect the verdict.
 	ExpectationNotes []string `json:"expectationNotes,omitempty"`
-	// EntriesToConvert are the lines of the user's entries that accept nothing until `report baseline --update` has converted them.
-	EntriesToConvert []int `json:"entriesToConvert,omitempty"`
+	// Skipped are the user's entries whose listed checks the run skipped, each with those checks.
+	Skipped []Expectation `json:"skipped,omitempty"`
 	earlierFields
 }
 
@@ -353,7 +353,9 @@ func (r *Report) verdictWith(but string) string {
 	case InPart:
 		return label(InPart) + but + ", " + r.judged() + " tested"
 	case AsExpected:
-		return fmt.Sprintf("non-conformant, as %s expects: %s outside the published known deviations", r.list(), counted(r.ownExcuses(), "failed requirement"))
+		return fmt.Sprintf("no new failures, %d known from %s", len(r.knownFailures()), r.list())
+	case NewFailure:
+		return "new failures below MUST level"
 	case Unlisted:
 		return counted(len(r.UnexpectedPasses), "known deviation") + " did not occur: update the list"
 	case result.NotApplicable:

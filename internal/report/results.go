@@ -121,7 +121,12 @@ func (r *Report) isPassedQuickRun() bool {
 }
 
 func (r *Report) headline() words.Phrase {
-	if r.isPassedQuickRun() {
+	switch n := len(r.newFailures()); {
+	case n > 0:
+		return words.Count("n-new-failures", n)
+	case r.hasOnlyKnownFailures():
+		return words.Say("no-new-failures")
+	case r.isPassedQuickRun():
 		return words.Say("all-six-behaviors-passed")
 	}
 	return words.Named(string(r.Conclusion()))
@@ -132,6 +137,10 @@ func (r *Report) grounds() words.Phrase {
 	n := r.mustCounts()
 	tested := n.Decided() + n.Unknown
 	switch v := r.Conclusion(); {
+	case len(r.newFailures()) > 0:
+		return verbatim(formatIDList(r.newFailures()))
+	case r.hasOnlyKnownFailures():
+		return words.Say("grounds-expected", len(r.knownFailures()))
 	case v == InPart && len(r.retryItems()) > 0:
 		return words.Say("grounds-retried", words.Count("n-checks", len(r.retryItems())))
 	case r.isPassedQuickRun():
@@ -142,8 +151,6 @@ func (r *Report) grounds() words.Phrase {
 		return words.Say("grounds-smoke")
 	case v == InPart:
 		return words.Say("grounds-in-part")
-	case v == AsExpected:
-		return words.Say("grounds-expected")
 	case v == Unlisted:
 		return words.Count("grounds-unexpected", len(r.UnexpectedPasses))
 	case v == result.Conformant && n.KnownDeviations > 0:

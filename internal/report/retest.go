@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -23,8 +22,6 @@ type retester struct {
 	*Report
 	failures    []failure
 	failedCases []bug.Case
-	// baselineRun is the run from which the user's expectations file was generated, or nil.
-	baselineRun *Experiment
 	// passedOnCIDRs maps a requirement to the Service CIDRs where it fully passed, and unfinishedChecks to the checks that left it undecided.
 	passedOnCIDRs, unfinishedChecks map[spec.ID][]string
 	// resultsByCheck has the results of each check, keyed by the check's ID.
@@ -41,14 +38,13 @@ func (r *Report) newRetester() *retester {
 	for _, f := range m.failures {
 		m.failedCases = append(m.failedCases, f.failedCases()...)
 	}
-	if r.Selection != nil && r.Selection.Baseline != nil {
-		m.baselineRun = &r.Selection.Baseline.Experiment
-	}
 	for _, o := range r.outcomesIn(verdict.Held) {
 		m.passedOnCIDRs[o.Requirement] = append(m.passedOnCIDRs[o.Requirement], o.check.ServiceCIDR)
 	}
-	for _, o := range r.outcomesIn(verdict.NotReached, verdict.Inconclusive) {
-		m.unfinishedChecks[o.Requirement] = append(m.unfinishedChecks[o.Requirement], o.check.Check)
+	for _, o := range r.outcomesIn(verdict.NotReached, verdict.Inconclusive, verdict.LeftOut) {
+		if o.State != verdict.LeftOut || o.Reason == verdict.Listed {
+			m.unfinishedChecks[o.Requirement] = append(m.unfinishedChecks[o.Requirement], o.check.Check)
+		}
 	}
 	for i := range r.Checks {
 		id := checkid.Of(r.Checks[i].Check)
@@ -127,12 +123,15 @@ func (c *CheckVerdict) stateOf(id spec.ID) verdict.State {
 }
 
 // whyNotTried explains why check result c did not retest the cases of failure f, or returns "" if it did. failedRun is the run that found f.
-func (m *retester) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) string {
+func (m *retester) whyNotTried(c *CheckVerdict, f failure, failedRun samples) string {
+	if c != nil && c.wasSkipped() {
+		return "the expectations file lists the check; --run-listed runs it"
+	}
 	state := c.stateOf(f.Requirement)
 	if state == "" {
 		return notRepeatedReason
 	}
-	own := m.experiment()
+	own := m.samples()
 	own.Seed, failedRun.Seed = cmp.Or(c.Seed, own.Seed), cmp.Or(f.check.Seed, failedRun.Seed)
 	switch {
 	case f.check.Search != nil:
@@ -161,7 +160,7 @@ func (m *retester) resultOfSameCheck(f failure, other *retester) *CheckVerdict {
 		return results[i]
 	}
 	// If each run has just one result for the check, pair them whatever their Service CIDR, which on kind depends on the cluster that ran it.
-	if len(results) == 1 && len(other.resultsByCheck[name]) == 1 && m.experiment().ServiceCIDRs == other.experiment().ServiceCIDRs {
+	if len(results) == 1 && len(other.resultsByCheck[name]) == 1 && m.samples().ServiceCIDRs == other.samples().ServiceCIDRs {
 		return results[0]
 	}
 	return nil
@@ -176,7 +175,7 @@ func (m *retester) whyNotProvenFixed(f failure, other *retester) string {
 	case c != nil && (c.found().Violates(f.Requirement) || slices.ContainsFunc(c.failures(), f.sharesTrafficCaseWith)):
 		return "the check still fails"
 	}
-	return m.whyNotTried(c, f, other.experiment())
+	return m.whyNotTried(c, f, other.samples())
 }
 
 // sharesTrafficCaseWith reports whether both failures have the same failed probe. Its requirement can differ, because a run does not diagnose a known failure.
@@ -212,12 +211,6 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 	return union(regressed), slices.DeleteFunc(union(untried), func(id spec.ID) bool { return slices.Contains(regressed, id) })
 }
 
-// decidedCheckOf reports whether the check of a listed failure got as far as its requirement, on every Service CIDR that it ran on.
-func (m *retester) decidedCheckOf(x *Expectation) bool {
-	results := slices.DeleteFunc(slices.Clone(m.resultsByCheck[x.Check]), func(c *CheckVerdict) bool { return c.Verdict == result.NotJudged || c.Verdict == result.NotApplicable })
-	return len(results) > 0 && !slices.ContainsFunc(results, func(c *CheckVerdict) bool { return c.stateOf(x.Requirement) == "" })
-}
-
 // passedInCheckOf reports whether a check that known deviation x applies to has passed its requirement.
 func (m *retester) passedInCheckOf(x *Expectation) bool {
 	return slices.ContainsFunc(m.checksOf(x.Requirement), func(c *CheckVerdict) bool {
@@ -225,25 +218,42 @@ func (m *retester) passedInCheckOf(x *Expectation) bool {
 	})
 }
 
-// retestedCasesOf reports whether this run tried the cases that known deviation x accepts. If the expectations file records the run that it was made
-// from, this run needs that seed and samples that are no smaller. It must also have every check that can show the bug.
+// retestedCasesOf reports whether this run had every check that can show the bug that known deviation x describes.
 func (m *retester) retestedCasesOf(x *Expectation) bool {
-	k, fromBaseline := x.known(), x.Own && m.baselineRun != nil
+	k := x.known()
 	switch s := cmp.Or(m.Selection, &Selection{}); {
-	case s.Searches(), x.Check == bug.Searches, fromBaseline && !m.experiment().generatesCasesOf(*m.baselineRun):
+	case s.Searches(), slices.ContainsFunc(m.unfinishedChecks[x.Requirement], k.AppliesTo):
 		return false
-	case x.Listed && x.Check != bug.Invariants:
-		return m.decidedCheckOf(x)
-	case slices.ContainsFunc(m.unfinishedChecks[x.Requirement], k.AppliesTo):
-		return false
-	case !s.Partial() && m.NotRun == 0, fromBaseline && m.ranWholeSelection() && m.experiment().includes(*m.baselineRun):
+	case !s.Partial() && m.NotRun == 0:
 		return true
-	case x.Listed, x.Check == "" && slices.Contains(s.Unasked, x.Requirement):
+	case x.Check == "" && slices.Contains(s.Unasked, x.Requirement):
 		return false
 	}
 	return !slices.ContainsFunc(m.missingChecks(), func(d definition.Check) bool {
-		// In the baseline's run, any check that writes a Service or sends its traffic may have found this bug.
-		inPassing := fromBaseline && (d.Suite == string(spec.Proxy) || !strings.HasPrefix(string(x.Requirement), "proxy-"))
-		return (inPassing || slices.ContainsFunc(d.CanFail, k.Names)) && k.AppliesTo(d.Name)
+		return slices.ContainsFunc(d.CanFail, k.Names) && k.AppliesTo(d.Name)
 	})
+}
+
+// samples holds what determines the random cases of a run.
+type samples struct {
+	Seed int64
+	// size is 0 for --smoke, 1 by default, and 2 for --slow.
+	size         int
+	ServiceCIDRs bug.Set
+}
+
+func (r *Report) samples() samples {
+	s := cmp.Or(r.Selection, &Selection{})
+	all := samples{Seed: r.Seed, size: 1, ServiceCIDRs: bug.SetOf(s.ServiceCIDRs...)}
+	if s.Smoke {
+		all.size = 0
+	} else if s.Slow && !s.Quick {
+		all.size = 2
+	}
+	return all
+}
+
+// generatesCasesOf reports whether s has all the random cases of the other run, in the checks that both runs select.
+func (s samples) generatesCasesOf(other samples) bool {
+	return s.Seed == other.Seed && s.size >= other.size && s.ServiceCIDRs == other.ServiceCIDRs
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -93,18 +92,10 @@ func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 		if changes := Changes(old, Build(run, c.results)); !Regressed(changes) || !strings.HasPrefix(summarizeBugCounts(changes), c.want) {
 			t.Errorf("%s: the diff has %s", name, summarizeBugCounts(changes))
 		}
-		run.Selection.Baseline = &BaselineRun{Experiment{Seed: 1}, []string{string(localDropsID) + ": b", string(spec.ProxyEveryWay) + ": b"}}
-		for i, name := range run.Selection.Baseline.Untried {
-			run.Selection.Baseline.Untried[i] = checkid.Of(name)
-		}
-		job := Build(run, c.results)
-		if regressed, untried := job.SinceBaseline(); job.ExitCode() != 1 || len(regressed) > 0 != (c.want == isNew) || len(untried) > 0 == (c.want == isNew) {
-			t.Errorf("%s: the job has the regressions %v, and %v untried", name, regressed, untried)
-		}
 	}
 }
 
-func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
+func TestAnEntryIsUnusedOnlyWithTheSamplesOfItsBaseline(t *testing.T) {
 	passed, silent := resultWithFailedCases(localDropsID, "a"), remoteAnswerOverTCP
 	silent.Observed = bug.NoAnswer
 	stopped := resultWithFailedCases(spec.ProxyHairpin, "b").WithOutcomes([]result.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Evidence: "why"}})
@@ -114,12 +105,11 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 		other     []result.Result
 		unused    bool
 	}{
-		"the same run":             {"{seed: 1, quick: true}", Selection{Quick: true}, nil, true},
+		"the same run":             {"{seed: 1}", Selection{Quick: true}, nil, true},
 		"another suite":            {"{seed: 1}", Selection{Suites: []string{"allocation"}, Unasked: []spec.ID{localDropsID}}, nil, false},
 		"a wider run":              {"{seed: 1, quick: true}", Selection{}, nil, true},
 		"a narrower run":           {"{seed: 1, quick: true}", Selection{Quick: true, Smoke: true}, nil, false},
 		"another seed":             {"{seed: 2}", Selection{}, nil, false},
-		"without the slow checks":  {"{seed: 1, slow: true}", Selection{}, nil, false},
 		"no record, a full run":    {"null", Selection{}, nil, true},
 		"no record, a partial run": {"null", Selection{Focus: []string{"a"}, Unasked: []spec.ID{localDropsID}}, nil, false},
 		"an inconclusive check":    {"{seed: 1}", Selection{}, []result.Result{stopped}, false},
@@ -128,54 +118,12 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 	} {
 		file := remoteAnswerYAML + "run: " + c.run + "\n"
 		run := Run{Seed: 1, Selection: &c.selection, Expectations: parseUserExpectations(t, file)}
-		if e := run.Expectations.Run; e != nil {
-			run.Selection.Baseline = &BaselineRun{Experiment: *e}
-		}
+		run.Selection.BaselineSeed = run.Expectations.Seed
 		r := Build(run, append(c.other, passed))
 		_, notes := mustUpdateBaseline(t, r, file)
 		if len(r.UnusedExpectations) > 0 != c.unused || strings.Contains(fmt.Sprint(r.ExpectationNotes), "removes it") != c.unused ||
 			strings.Contains(notes, "no longer fails") != c.unused {
 			t.Errorf("%s: the run notes %q, and the update %q", name, r.ExpectationNotes, notes)
-		}
-	}
-}
-
-func TestABaselineRecordsItsWidestRun(t *testing.T) {
-	known, other := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)
-	quick, proxy := Selection{Quick: true}, Selection{Quick: true, Suites: []string{"proxy"}}
-	for name, c := range map[string]struct {
-		file         string
-		selection    Selection
-		results      []result.Result
-		want         string
-		intermittent bool
-	}{
-		"a new file":            {"", proxy, []result.Result{known}, "run: {seed: 1, quick: true, suite: proxy, ", false},
-		"a wider run":           {"run: {seed: 1, smoke: true} # ours\n" + remoteAnswerYAML, quick, []result.Result{other}, "run: {seed: 1, quick: true, ", false},
-		"a narrower run":        {"run:\n  seed: 1\n" + remoteAnswerYAML, quick, []result.Result{other}, "run:\n  seed: 1\ndev", false},
-		"another seed":          {"run: {seed: 2}\n" + remoteAnswerYAML, Selection{}, []result.Result{other}, "run: {seed: 2}\n", true},
-		"another suite":         {"run: {seed: 1, quick: true, suite: apischema}\n" + remoteAnswerYAML, proxy, []result.Result{other}, "suite: [apischema, proxy]", false},
-		"all entries are shown": {remoteAnswerYAML, quick, []result.Result{known}, "run: {seed: 1, quick: true, ", false},
-		"an entry is not shown": {remoteAnswerYAML, quick, []result.Result{other}, "", false},
-	} {
-		r := Build(Run{Seed: 1, Selection: &c.selection}, c.results)
-		text, _ := mustUpdateBaseline(t, r, c.file)
-		if !strings.Contains(text, c.want) || strings.Contains(text, "run:") != (c.want != "") || strings.Contains(text, "intermittent: true") != c.intermittent {
-			t.Errorf("%s:\n%s", name, text)
-		}
-		if again, _ := mustUpdateBaseline(t, r, text); again != text {
-			t.Errorf("%s: a second update gives\n%s", name, again)
-		}
-	}
-}
-
-func TestAMalformedRunIsRefused(t *testing.T) {
-	for run, want := range map[string]string{
-		"{seed: x}": "seed", "{quik: true}": `unknown field "quik"`, "{smoke: true, slow: true}": "only one of",
-		"{focus: " + strings.Repeat("a", maxPatternLength+1) + "}": "patterns",
-	} {
-		if _, err := parseExpectations("f", []byte(remoteAnswerYAML+"run: "+run)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.40s: %v", run, err)
 		}
 	}
 }

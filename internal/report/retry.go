@@ -35,6 +35,7 @@ func MergeRuns(earlier, later *Report) (*Report, error) {
 		}
 	}
 	r.mergeChecks(earlier, later)
+	r.noteSkipped(slices.Concat(earlier.Skipped, later.Skipped))
 	r.noteMissing(spec.Default(), catalogues.CurrentChecks)
 	return r.recomputed((*CheckVerdict).Deviations), nil
 }
@@ -79,9 +80,6 @@ func checkMergeable(earlier, later *Report) error {
 func mergeSelections(earlier, later *Report) *Selection {
 	s, next := *earlier.Selection, later.Selection
 	s.MergedRuns, s.RerunFlags, s.MaxWaitSeconds = max(1, s.MergedRuns)+1, next.RerunFlags, max(s.MaxWaitSeconds, next.MaxWaitSeconds)
-	if s.Baseline != nil && next.Baseline != nil {
-		s.Baseline = &BaselineRun{s.Baseline.Experiment, union(s.Baseline.Untried, next.Baseline.Untried)}
-	}
 	if len(next.JUnitProperties) > 0 {
 		s.JUnitProperties = next.JUnitProperties
 	}
@@ -126,7 +124,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		if i < 0 {
 			r.Checks = append(r.Checks, m.withoutFixedFailures(old, first))
 		} else {
-			why = m.whyNotReplaced(&old, &later.Checks[i], earlier.experiment(), later.isRerunOf(earlier))
+			why = m.whyNotReplaced(&old, &later.Checks[i], earlier.samples(), later.isRerunOf(earlier))
 			if why == "" {
 				r.Checks[i].inheritAttempts(&old)
 				continue
@@ -142,7 +140,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 
 // whyNotReplaced explains why the later result c does not replace the earlier result, or returns "" if it does. Only a run with the same seed
 // can clear a failure, even one that seems independent of the seed. The rule is strict because the merged report determines an exit code.
-func (m *retester) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
+func (m *retester) whyNotReplaced(old, c *CheckVerdict, found samples, rerun bool) string {
 	switch {
 	case c.Effect == result.NonConformant:
 	case old.Failure != nil && old.Seed != m.Seed && old.Search == nil:

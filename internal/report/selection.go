@@ -45,9 +45,13 @@ type Selection struct {
 	MaxWaitSeconds float64 `json:"maxWaitSeconds,omitempty"`
 	// Expectations is the list of known deviations: "published", "none", or the file that was named.
 	Expectations string `json:"expectations"`
-	// ExpectationsDigest is a hash of the expectations file, and Baseline is the run that the file records, if any.
-	ExpectationsDigest string       `json:"expectationsDigest,omitempty"`
-	Baseline           *BaselineRun `json:"baseline,omitempty"`
+	// ExpectationsDigest is a hash of the expectations file, and BaselineSeed is the seed that the file records, if any.
+	ExpectationsDigest string `json:"expectationsDigest,omitempty"`
+	BaselineSeed       int64  `json:"baselineSeed,omitempty"`
+	// EveryLevel is set if a failure of any level fails the run, as it does with an expectations file.
+	EveryLevel bool `json:"everyLevel,omitempty"`
+	// RunListed is set if the checks that the file lists were run instead of skipped.
+	RunListed bool `json:"runListed,omitempty"`
 	// Arguments are the command-line arguments.
 	Arguments []string `json:"arguments,omitempty"`
 	// RerunFlags are the flags with which `run` tests the same implementation in the same way.
@@ -60,6 +64,7 @@ type Selection struct {
 	Unasked []spec.ID `json:"unasked,omitempty"`
 	// Claimed is the number of claimed requirements that have a check.
 	Claimed int `json:"claimed"`
+	earlierSelectionFields
 }
 
 // Shard identifies one shard of a run.
@@ -103,6 +108,8 @@ func (s *Selection) checkSameExpectations(other *Selection) error {
 	return nil
 }
 
+func (s *Selection) failsOnEveryLevel() bool { return s != nil && s.EveryLevel }
+
 func (s *Selection) ofShard() bool { return s != nil && s.Shard != nil }
 
 // Verdicts that only a run or a group of requirements can have. Each replaces "conformant" where that would overstate the result.
@@ -113,20 +120,9 @@ const (
 	AsExpected result.Verdict = "fails-as-expected"
 	// Unlisted is the verdict of a run in which a known deviation did not occur, so its entry must be removed from the expectations file.
 	Unlisted result.Verdict = "unexpected-pass"
+	// NewFailure is the verdict of a run with an expectations file in which a SHOULD or MAY failed that no entry accepts, and no such MUST.
+	NewFailure result.Verdict = "new-failure"
 )
-
-// ownExcuses returns the number of failed requirements that are covered by entries of the user's expectations file.
-func (r *Report) ownExcuses() int {
-	ids := map[spec.ID]bool{}
-	for _, c := range r.Checks {
-		for _, id := range c.Requirements {
-			if c.KnownDeviation != nil && c.KnownDeviation.Own && c.VerdictOn(id) == result.NonConformant {
-				ids[id] = true
-			}
-		}
-	}
-	return len(ids)
-}
 
 // list returns the display name of the list of known deviations that the run used.
 func (r *Report) list() string {

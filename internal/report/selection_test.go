@@ -44,8 +44,8 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 		"a part":                             {passes, part, Expectations{}, InPart, 0, "conformant in part, 1 of 3 requirements tested"},
 		"a part that fails":                  {fails, part, Expectations{}, result.NonConformant, 1, "non-conformant"},
 		"a published deviation":              {fails, whole, excused, result.Conformant, 0, "conformant except for 1 known deviation"},
-		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "non-conformant, as mine.yaml expects: 1 failed requirement outside the published known deviations"},
-		"an expected failure that passes":    {passes, whole, own, Unlisted, 1, "1 known deviation did not occur: update the list"},
+		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "no new failures, 1 known from mine.yaml"},
+		"an expected failure that passes":    {passes, whole, Expectations{Deviations: own.Deviations, FailOnUnexpectedPass: true}, Unlisted, 1, "1 known deviation did not occur: update the list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := *c.selection

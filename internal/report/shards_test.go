@@ -87,9 +87,10 @@ func randomRun(t *rapid.T) (Run, []result.Result) {
 		}
 	}
 	return Run{
-		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Planned: len(results), Expectations: Expectations{Deviations: deviations},
-		Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Capabilities: []spec.Capability{spec.SingleStack}},
-		Selection: &Selection{Expectations: "published", Claimed: 9, Arguments: []string{"run"}},
+		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Planned: len(results),
+		Expectations: Expectations{Deviations: deviations, FailOnUnexpectedPass: rapid.Bool().Draw(t, "strict")},
+		Candidate:    candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Capabilities: []spec.Capability{spec.SingleStack}},
+		Selection:    &Selection{Expectations: "published", Claimed: 9, Arguments: []string{"run"}},
 	}, results
 }
 

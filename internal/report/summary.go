@@ -68,8 +68,7 @@ func truncateItems(n int, items []summaryItem) []summaryItem {
 
 // summary returns the non-empty rows that every format shows after the verdict and the behaviors.
 func (r *Report) summary() []summaryRow {
-	var leaks []summaryItem
-	notes := r.regressionSummaryItems()
+	var leaks, notes []summaryItem
 	for _, note := range r.ExpectationNotes {
 		notes = append(notes, summaryItem{Text: verbatim(note)})
 	}
@@ -80,7 +79,7 @@ func (r *Report) summary() []summaryRow {
 		{"failed", "bad", r.failureItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"retried", "unknown", truncateItems(maxSummaryItems, r.retryItems())},
-		{"known-deviation", "known", r.knownDeviationItems()},
+		{"known-deviation", "known", slices.Concat(r.skippedItems(), r.knownDeviationItems())},
 		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.admissionRestrictionItems(), r.outOfScopeItems())},
 		{"not-applicable", "na", r.notApplicableItems()},
 		{"of-requirements", "", r.countItems()},
@@ -99,7 +98,7 @@ func (r *Report) failureItems() (items []summaryItem) {
 		if len(v.failedCases) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > maxSummarySentenceLength { // if the sentence is missing details or too long, quote the requirement instead
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
-		item := summaryItem{Text: words.Say("labelled", idWithLevel(id), sentence), Anchor: "failure-" + string(id)}
+		item := summaryItem{Text: words.Say("labelled", r.idWithLevel(id), sentence), Anchor: "failure-" + string(id)}
 		if len(v.Also) > 0 {
 			item.Text = words.Say("aside", item.Text, words.Say("fail-with-it", len(v.Also)))
 		}
@@ -110,7 +109,7 @@ func (r *Report) failureItems() (items []summaryItem) {
 	}
 	for _, v := range r.Results() {
 		if v.Verdict == result.NonConformant && !v.KnownDeviation && !reported[v.ID] {
-			items = append(items, summaryItem{Text: idWithLevel(v.ID), Anchor: string(v.ID)})
+			items = append(items, summaryItem{Text: r.idWithLevel(v.ID), Anchor: string(v.ID)})
 		}
 	}
 	items = truncateItems(maxSummaryFailures, items)
@@ -120,13 +119,13 @@ func (r *Report) failureItems() (items []summaryItem) {
 	return items
 }
 
-// idWithLevel returns the ID and level of a failed requirement. Below MUST level, the phrase also says that the run does not fail.
-func idWithLevel(id spec.ID) words.Phrase {
+// idWithLevel returns the ID and level of a failed requirement. It also says if that level does not fail the run.
+func (r *Report) idWithLevel(id spec.ID) words.Phrase {
 	q := spec.Default().Get(id)
 	switch {
 	case q == nil:
 		return verbatim(string(id))
-	case q.Level == spec.Must:
+	case q.Level == spec.Must, r.Selection.failsOnEveryLevel():
 		return words.Say("aside", id, q.Level)
 	}
 	return words.Say("aside", id, words.Say("optional-level", q.Level))

@@ -41,7 +41,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
   upper band first   passed in part (1 MUST requirement is not fully tested)
   conflicts          passed in part (4 MUST requirements are not fully tested, 1 known deviation)
   field rules        not applicable
-  affinity timeouts  known deviation
+  session affinity   known deviation
   traffic policies   not applicable
 
   known deviation    3 requirements (2 MUST): 2 known Kubernetes bugs, 1 deviation that Kubernetes intends
@@ -58,7 +58,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	}
 	for _, name := range []string{"md", "html"} {
 		top, _, _ := strings.Cut(faces[name], map[string]string{"md": "\n## ", "html": `id="h-counts"`}[name])
-		for _, want := range []string{"2 known Kubernetes bugs", "needs --slow", "external clients in 2 checks", "1 needing control of components", "affinity timeouts"} {
+		for _, want := range []string{"2 known Kubernetes bugs", "needs --slow", "external clients in 2 checks", "1 needing control of components", "session affinity"} {
 			if !strings.Contains(top, want) {
 				t.Errorf("%s does not open with %q", name, want)
 			}

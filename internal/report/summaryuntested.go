@@ -36,6 +36,9 @@ func (r *Report) untestedItems() (items []summaryItem) {
 	}
 	isMust := func(id spec.ID) bool { q := r.catalogue().Get(id); return q == nil || q.Level == spec.Must }
 	for _, u := range r.untestedGroups() {
+		if u.remedy == result.ByRunListed {
+			continue // see skippedItems
+		}
 		if r.Selection.names(string(spec.ProfileDistribution)) && !r.Selection.Partial() && len(u.partlyTested) == 0 && !slices.ContainsFunc(u.untested, isMust) {
 			continue // the group has no MUST, and listing it would suggest that a certificate needs it
 		}

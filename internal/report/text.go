@@ -71,7 +71,7 @@ func (r *Report) WriteSummaryExiting(w io.Writer, p Palette, exitCode int) {
 		grounds += ", on the built-in reference"
 	}
 	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), r.headline().String()), grounds, exitCode)
-	for _, b := range r.Behaviors() {
+	for _, b := range r.BehaviorRows() {
 		write(summaryRow{Label: b.Name, Items: []summaryItem{{Text: verbatim(b.String()), Class: b.Class}}})
 	}
 	fmt.Fprintln(w)

@@ -16,6 +16,7 @@ func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {
 // Values for Result.JudgedBy. Each tells the user what a run needs in order to test a requirement that was not tested.
 const (
 	BySlow           = "--slow"
+	ByRunListed      = "--run-listed"
 	ByLab            = "--tier lab"
 	ByDisruptive     = "--allow-disruptive"
 	ByImplementation = "a declaration in the --implementation file"

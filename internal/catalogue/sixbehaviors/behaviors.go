@@ -17,6 +17,8 @@ import (
 // Behavior is a named group of requirements, such as those on session affinity, for which the summary of a run shows a single result.
 type Behavior struct {
 	Name string `json:"name"`
+	// Label is how summaries name the behavior, with hyphens for spaces, if that differs from Name.
+	Label string `json:"label,omitempty"`
 	// DefinedBy lists the requirements that must all have a conclusive result for the behavior to pass.
 	DefinedBy []spec.ID `json:"definedBy"`
 	// Requirements are globs for further requirements that count toward the behavior.
@@ -63,8 +65,9 @@ var embeddedBehaviors = sync.OnceValue(func() (all []Behavior) {
 
 // Named returns the behavior with the given name, or nil. The name may have spaces instead of hyphens, as summaries print it.
 func Named(name string) *Behavior {
+	name = strings.ReplaceAll(name, " ", "-")
 	for i, b := range All() {
-		if len(name) == len(b.Name) && strings.ReplaceAll(name, " ", "-") == b.Name {
+		if name == b.Name || name != "" && name == b.Label {
 			return &All()[i]
 		}
 	}

@@ -50,7 +50,17 @@ func (s *Setup) CanTest(ids ...spec.ID) bool {
 func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 	reason, _ := s.Inapplicable(what, d)
 	return reason == "" && !d.needsUnknownVersion(what) && (!d.Slow || s.Slow) && !s.OmitsAdvisory(d) && (d.Disruptive == "" || !InUse(what)) &&
-		len(s.missingCapabilities(what, d)) == 0
+		len(s.missingCapabilities(what, d)) == 0 && s.SkipReason(d) == ""
+}
+
+// SkipReason returns the reason with which the user's expectations file keeps check d from running, or "".
+func (s *Setup) SkipReason(d *Declaration) string {
+	for i := range s.KnownBugs {
+		if k := &s.KnownBugs[i]; k.SkipReason != "" && k.Lists(d.Name) {
+			return k.SkipReason
+		}
+	}
+	return ""
 }
 
 // OmitsAdvisory reports whether a time-saving run (Setup.Essential) skips check d, because d tests no MUST requirement and is slow or must run alone.

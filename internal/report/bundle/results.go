@@ -121,7 +121,7 @@ func isEmptyOrContains[T comparable](claim []T, name T) bool {
 // already matched it with the failed cases.
 func (a *resultVerifier) isPublishedDeviation(c *report.CheckVerdict, x report.Expectation) bool {
 	q := a.index.Requirements.Get(x.Requirement)
-	if q == nil || c.Failure == nil || x.Listed || !x.AppliesTo(&a.Candidate) {
+	if q == nil || c.Failure == nil || x.Checks != "" || !x.AppliesTo(&a.Candidate) {
 		return false
 	}
 	implementation := a.Candidate.Implementation

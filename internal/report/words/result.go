@@ -6,7 +6,7 @@ var Results = []string{"passed", "known-deviation", "not-applicable", "not-teste
 // resultKeyByVerdict maps each verdict, as report.json spells it, to the message key of the result that is shown for it.
 var resultKeyByVerdict = map[string]string{
 	"conformant": "passed", "conformant-in-part": "passed",
-	"non-conformant": "failed", "unexpected-pass": "failed",
+	"non-conformant": "failed", "unexpected-pass": "failed", "new-failure": "failed",
 	"known deviation": "known-deviation", "fails-as-expected": "known-deviation",
 	"unknown": "inconclusive", "blocked": "inconclusive",
 	"not judged": "not-tested", "not applicable": "not-applicable",

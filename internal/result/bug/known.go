@@ -1,7 +1,6 @@
 package bug
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -10,25 +9,22 @@ import (
 	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
-// Invariants takes the place of a check's ID for the cases with Facts.Invariant.
-const Invariants = "invariants"
-
-// Searches takes the place of a check's ID for the cases of a random search (--explore).
-const Searches = "searches"
-
-// isSearch reports whether the check with this name is a random search.
-func isSearch(check string) bool { return strings.Contains(check, ": explored: ") }
+// IsSearch reports whether the check with this name is a random search.
+func IsSearch(check string) bool { return strings.Contains(check, ": explored: ") }
 
 // Known is the part of a known deviation that says which failures it accepts.
 type Known struct {
 	Bug
-	// Check limits the deviation to the checks that this glob matches. If Listed is set, it is the ID of one check.
+	// Check limits the deviation to the checks that this glob matches.
 	Check string `json:"check,omitempty"`
 	// AlsoChecks names further checks that it applies to.
 	AlsoChecks []string `json:"alsoChecks,omitempty"`
-	// Own marks an entry from the user's expectations file. Listed marks one of the failures that a baseline lists for a bug.
-	Own    bool `json:"own,omitempty"`
-	Listed bool `json:"listed,omitempty"`
+	// Own marks an entry from the user's expectations file.
+	Own bool `json:"own,omitempty"`
+	// Checks, if set, are the IDs of the checks in which it accepts any failure. It accepts none in other checks.
+	Checks Set `json:"checks,omitempty"`
+	// SkipReason is set if the run skips those checks.
+	SkipReason string `json:"skipReason,omitempty"`
 }
 
 // Case is a failed case, and where it failed.
@@ -43,26 +39,16 @@ type Case struct {
 	SetUp, Incidental bool
 }
 
-// Listed returns the narrowest listed failure that accepts the case. It names the requirement that the case broke when it was
-// observed, because the one that it is reported under can depend on shrinking and on other failures.
-func (c *Case) Listed() Known {
-	k := Known{Bug: Bug{Requirement: cmp.Or(c.Breaks, c.Requirement), Pattern: c.Pattern()}, Check: Invariants, Own: true, Listed: true}
-	if isSearch(c.Check) && !c.Invariant {
-		k.Check = Searches
-	} else if !c.Invariant {
-		k.Check = checkid.Of(c.Check)
-	}
-	return k
+// Trigger returns a pattern for the case without what is an accident of its check: the client, the address and the settings that add addresses.
+func (c *Case) Trigger() Pattern {
+	return Pattern{When: c.When.Defined().triggeringSettings(), Field: Set(c.Field), Observed: Set(c.Observed)}
 }
 
 // Accepts reports whether the known deviation accepts a failed case. It is the only matcher: verdicts, baselines, comparisons of reports and the
 // shortened waits of running checks all use it.
 func (k *Known) Accepts(c *Case) bool {
-	if k.Listed && isSearch(c.Check) {
-		return k.Requirement == cmp.Or(c.Breaks, c.Requirement) && k.forSearch().Matches(c.Facts)
-	}
-	if k.Listed {
-		return k.Requirement == cmp.Or(c.Breaks, c.Requirement) && k.Matches(c.Facts) && k.Check == c.Listed().Check
+	if k.Checks != "" { // a search replaces the listed checks, and meets their bug in its own cases
+		return k.Lists(c.Check) && !c.Invariant || IsSearch(c.Check) && k.isBrokenBy(c)
 	}
 	if !k.Matches(c.Facts) || !k.AppliesTo(c.Check) {
 		return false
@@ -71,26 +57,30 @@ func (k *Known) Accepts(c *Case) bool {
 	if k.Own && k.Typed() { // it follows its bug to other requirements
 		return k.Covers(c.Requirement, c.Facts) || tested && (c.SetUp || c.Incidental) && k.Reaches(c.Requirement)
 	}
+	if k.Own && k.isBrokenBy(c) {
+		return true
+	}
 	// A built-in entry is stricter, because a failure that it accepts still allows certification.
 	return k.Names(c.Requirement) || tested && c.SetUp && (!k.Typed() || k.When != "") && (!k.Own || k.Reaches(c.Requirement))
 }
 
-// forSearch returns the pattern of a listed failure without what is an accident of its check.
-func (k *Known) forSearch() Pattern {
-	p := k.Pattern
-	p.When = p.When.triggeringSettings()
-	return p
+// isBrokenBy reports whether c breaks the deviation's requirement. The one that a case is reported under can depend on how far it was shrunk.
+func (k *Known) isBrokenBy(c *Case) bool {
+	return k.Names(c.Requirement) || k.Names(c.Breaks) && k.Reaches(c.Requirement)
 }
+
+// Lists reports whether the check with this name is among Checks.
+func (k *Known) Lists(check string) bool { return k.Checks != "" && k.Checks.Has(checkid.Of(check)) }
 
 // AppliesTo reports whether the deviation can accept a failure of the check with this name.
 func (k *Known) AppliesTo(check string) bool {
-	if k.Listed {
-		return k.Check == checkid.Of(check) || isSearch(check)
+	if k.Checks != "" {
+		return k.Lists(check) || IsSearch(check)
 	}
 	return k.Check == "" || glob.Compile(k.Check)(check) || slices.Contains(k.AlsoChecks, check)
 }
 
 // ExpectedIn reports whether the deviation says that a check with these requirements is likely to fail.
 func (k *Known) ExpectedIn(check string, tests []spec.ID) bool {
-	return (k.Listed || slices.ContainsFunc(tests, k.Names)) && k.AppliesTo(check)
+	return (k.Checks != "" || slices.ContainsFunc(tests, k.Names)) && k.AppliesTo(check)
 }

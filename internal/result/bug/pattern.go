@@ -21,8 +21,6 @@ type Pattern struct {
 	Observed Set      `json:"observed,omitempty"`
 	// Also lists further requirements that the matching cases fail.
 	Also Set `json:"also,omitempty"`
-	// Blocks lists the checks, by their own ID or that of a requirement, that cannot reach a verdict, because the bug breaks their setup or a control case.
-	Blocks Set `json:"blocks,omitempty"`
 }
 
 // Bug is a requirement and the cases in which it is broken.
@@ -104,10 +102,7 @@ func (p Pattern) Unlike(f Facts) Pattern {
 	return q
 }
 
-var (
-	statusResultPattern = regexp.MustCompile(`^http-\d{1,3}$`)
-	checkIDPattern      = regexp.MustCompile(`-\d+$|: `)
-)
+var statusResultPattern = regexp.MustCompile(`^http-\d{1,3}$`)
 
 // Problems returns what is wrong with a pattern that a user wrote.
 func (p Pattern) Problems() (problems []error) {
@@ -129,8 +124,8 @@ func (p Pattern) Problems() (problems []error) {
 	oneOf("to", validDestinations, p.To.List()...)
 	oneOf("request", validRequests, p.Request.List()...)
 	oneOf("observed", append(slices.Clip(validResults), "or a status code such as http-500"), slices.DeleteFunc(p.Observed.List(), statusResultPattern.MatchString)...)
-	for _, id := range SetOf(p.Also, p.Blocks).List() {
-		if isCheck := p.Blocks.Has(id) && checkIDPattern.MatchString(id); spec.Default().Get(spec.ID(id)) == nil && !isCheck {
+	for _, id := range p.Also.List() {
+		if spec.Default().Get(spec.ID(id)) == nil {
 			problems = append(problems, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id))
 		}
 	}

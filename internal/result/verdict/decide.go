@@ -13,13 +13,13 @@ import (
 func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalogue) *Verdicts {
 	v := &Verdicts{}
 	for i := range records {
-		v.Outcomes = append(v.Outcomes, decideRecord(&records[i], &claim, catalogue))
+		v.Outcomes = append(v.Outcomes, decideRecord(&records[i], &claim, &policy, catalogue))
 	}
 	markBlockedOutcomes(records, v.Outcomes, catalogue)
 	v.decideRequirements(records, &claim, catalogue)
 	defined := v.decideBehaviors(&claim)
 	v.decideProfiles(&claim, catalogue, defined)
-	v.decideRun(&claim)
+	v.decideRun(&claim, &policy)
 	if v.Run.ExitCode() == 0 {
 		v.downgradeIncompleteRun(records, policy)
 	}
@@ -35,7 +35,7 @@ var verdictByState = map[State]Verdict{
 func (s State) Verdict() Verdict { return verdictByState[s] }
 
 // decideRecord returns a decision for each outcome of one check. It excuses known deviations, and marks unclaimed requirements as not applicable.
-func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision {
+func decideRecord(r *Record, claim *Claim, policy *Policy, catalogue *spec.Catalogue) []Decision {
 	decisions := make([]Decision, len(r.Outcomes))
 	seen := map[Verdict]bool{}
 	for i, o := range r.Outcomes {
@@ -54,7 +54,8 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 			decisions[i].Verdict = NotTested // the check stopped at a known deviation
 		}
 		q := catalogue.Get(o.Requirement)
-		if d := &decisions[i]; (d.Verdict == Failed || d.Verdict == Unknown) && (q != nil && q.Level == spec.Must || o.Reason == Crashed) {
+		must := q != nil && q.Level == spec.Must || o.Reason == Crashed
+		if d := &decisions[i]; d.Verdict == Failed && (must || policy.EveryLevel) || d.Verdict == Unknown && must {
 			d.Effect = d.Verdict
 		}
 	}
@@ -78,6 +79,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			r.Checks++
 			if d.Verdict == NotTested {
 				r.LeftOut++
+				r.skipped = r.skipped || o.Reason == Listed
 			}
 			switch {
 			case d.Verdict == NotApplicable, d.Verdict == NotTested && record.OutOfScope:
@@ -102,6 +104,12 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		r := byID[id]
 		r.Incomplete = r.Incomplete || r.hasWeakEvidence && !r.hasFullEvidence
+		if slices.Contains(claim.KnownBroken, id) && r.Verdict != NotApplicable {
+			r.excusedByUsersExpectations, r.skipped, r.Incomplete = true, true, true
+			if r.Verdict == Passed { // its other checks do not clear it
+				r.Verdict = NotTested
+			}
+		}
 		v.Requirements = append(v.Requirements, r)
 	}
 }
@@ -119,6 +127,8 @@ func (v *Verdicts) decideGroup(name string, complete bool, isMember func(*Requir
 		switch {
 		case must && r.Broken:
 			counts = Failed
+		case must && r.excusedByUsersExpectations && r.Verdict == NotTested:
+			counts = AsExpected
 		case must && !r.passedOrFailed(), r.Verdict == NotApplicable:
 			counts = r.Verdict
 		case must && r.excusedByUsersExpectations:
@@ -192,9 +202,15 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 	}
 }
 
-func (v *Verdicts) decideRun(claim *Claim) {
+func (v *Verdicts) decideRun(claim *Claim, policy *Policy) {
 	unproven := slices.ContainsFunc(v.Profiles, func(g Group) bool { return claim.Names(spec.Profile(g.Name)) && g.Verdict != Passed })
 	v.Run = v.decideGroup("", !claim.Partial && len(claim.Missing) == 0 && !unproven, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
+	switch {
+	case policy.EveryLevel && slices.ContainsFunc(v.Requirements, func(r *Requirement) bool { return r.Broken }):
+		v.Run = worseVerdict(v.Run, NewFailure)
+	case v.Run == AsExpected && !slices.ContainsFunc(v.Requirements, func(r *Requirement) bool { return r.hasFullEvidence || r.hasWeakEvidence }):
+		v.Run = NotTested // every check was skipped
+	}
 	if claim.Unfinished {
 		v.Run = worseVerdict(v.Run, Unknown)
 	}
@@ -214,7 +230,7 @@ func (v *Verdicts) downgradeIncompleteRun(records []Record, policy Policy) {
 		}
 	}
 	for _, r := range v.Requirements {
-		if policy.RequireComplete && r.Level == spec.Must && r.Verdict == NotTested && r.Checks > 0 {
+		if policy.RequireComplete && r.Level == spec.Must && r.Verdict == NotTested && r.Checks > 0 && !r.skipped {
 			untested = append(untested, r.ID)
 		}
 	}

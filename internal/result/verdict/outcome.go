@@ -129,12 +129,16 @@ type Claim struct {
 	Partial, Unfinished bool
 	// UnexpectedPass says that a known deviation from the user's expectations file did not occur.
 	UnexpectedPass bool
+	// KnownBroken has the requirements of that file's entries whose checks the run skipped.
+	KnownBroken []spec.ID
 }
 
 // Policy is what the user asks of a run, beyond the claim.
 type Policy struct {
 	// RequireComplete keeps a run from passing if a selected MUST was not tested.
 	RequireComplete bool
+	// EveryLevel makes a failed SHOULD or MAY fail the run too.
+	EveryLevel bool
 	// Selected are the parts of the run that must each have a decided result.
 	Selected []Part
 }

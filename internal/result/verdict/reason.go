@@ -27,6 +27,7 @@ const (
 	OtherServiceCIDR  Reason = "other-service-cidr"  // the check needs a Service CIDR of another size or IP family
 	NeedsLoadBalancer Reason = "needs-load-balancer" // the check could provision a load balancer, which the run does not allow
 	Restricted        Reason = "restricted"          // the cluster forbids or overwrites what the check needs
+	Listed            Reason = "listed"              // the user's expectations file lists the check as known to fail
 	NeedsSlow         Reason = "needs-slow"          // the check takes minutes, and the run did not select slow checks
 )
 

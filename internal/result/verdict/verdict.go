@@ -9,7 +9,7 @@ import (
 // Verdict is the result of an outcome, a requirement, a profile or a run. The values are those of report.json, except for Excused.
 type Verdict string
 
-// The verdicts. InPart, AsExpected and UnexpectedPass are only for groups of requirements.
+// The verdicts. InPart, AsExpected, UnexpectedPass and NewFailure are only for groups of requirements.
 const (
 	NotApplicable  Verdict = "not applicable"
 	NotTested      Verdict = "not judged"
@@ -20,11 +20,12 @@ const (
 	Unknown        Verdict = "unknown"
 	Blocked        Verdict = "blocked"
 	UnexpectedPass Verdict = "unexpected-pass"
+	NewFailure     Verdict = "new-failure"
 	Failed         Verdict = "non-conformant"
 )
 
 // verdictPrecedence lists the verdicts so that each overrides those before it.
-var verdictPrecedence = []Verdict{NotApplicable, NotTested, Passed, Excused, InPart, AsExpected, Unknown, Blocked, UnexpectedPass, Failed}
+var verdictPrecedence = []Verdict{NotApplicable, NotTested, Passed, Excused, InPart, AsExpected, Unknown, Blocked, UnexpectedPass, NewFailure, Failed}
 
 func worseVerdict(a, b Verdict) Verdict {
 	return verdictPrecedence[max(0, slices.Index(verdictPrecedence, a), slices.Index(verdictPrecedence, b))]
@@ -35,7 +36,7 @@ func (v Verdict) ExitCode() int {
 	switch v {
 	case Passed, InPart, AsExpected:
 		return 0
-	case Failed, UnexpectedPass:
+	case Failed, NewFailure, UnexpectedPass:
 		return 1
 	default:
 		return 2
@@ -74,7 +75,7 @@ type Requirement struct {
 	// Checks is the number of check results for the requirement, and LeftOut is how many of them did not test it.
 	Checks, LeftOut int
 
-	hasFullEvidence, hasWeakEvidence, excusedByUsersExpectations, crashed bool
+	hasFullEvidence, hasWeakEvidence, excusedByUsersExpectations, crashed, skipped bool
 }
 
 func (r *Requirement) passedOrFailed() bool {

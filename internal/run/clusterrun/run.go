@@ -172,7 +172,7 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 		if r.multiCIDR {
 			parts[i].ServiceCIDR = r.cidrs[i]
 		}
-		if r.FailFast && merged.Verdict == result.NonConformant {
+		if r.FailFast && (merged.Verdict == result.NonConformant || merged.Verdict == report.NewFailure) {
 			stop()
 		}
 	}, func(removing context.Context, c *readyCluster) {

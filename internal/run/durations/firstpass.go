@@ -26,6 +26,7 @@ const (
 
 // FirstPass returns the names of the checks that a run starts with, and that --smoke is limited to. They are the --quick checks that catch the
 // most injected bugs (faults) per second, best first, plus the first of each series of randomly generated checks unless it takes too long.
+// The cheap checks of the other features follow.
 var FirstPass = sync.OnceValue(func() (names []string) {
 	ofQuick := quick.Checks()
 	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
@@ -55,7 +56,7 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 		}
 		items = slices.DeleteFunc(items, func(i Item) bool { return left < 0 && !i.FirstSlice })
 	}
-	return names
+	return append(names, slices.DeleteFunc(ofQuick, func(name string) bool { return !quick.WidensSmoke(name) || slices.Contains(names, name) })...)
 })
 
 // scoreChecks maps each check's name to a score, which grows with the number of injected bugs (faults) for which catches.tsv lists that check.

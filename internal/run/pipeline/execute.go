@@ -47,6 +47,7 @@ type execution struct {
 
 // execute runs the checks and builds their report.
 func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *report.Folder) (*report.Report, error) {
+	p.KnownBugs = run.KnownBugs()
 	p.printHeader(&run)
 	if folder != nil {
 		err := folder.Begin(&run)
@@ -74,7 +75,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		Replica: t.Replica, Leaked: e.recordLeakedResources,
 		Sink: e.recordEvent, Supervisor: t.Supervisor, Unexplained: func(err error) { e.recordComponentFailure("a shared component", err) },
 	}
-	o.Beside, o.KnownBugs = t.Shared, run.KnownBugs()
+	o.Beside = t.Shared
 	o.ReportSteps = true
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()

@@ -63,7 +63,6 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report, internalError b
 	r.WriteSummaryExiting(o.Out, o.Palette, code)
 	if len(paths) > 0 {
 		dir := filepath.Dir(paths[0])
-		o.suggestBaselineUpdate(r, dir)
 		for i := range paths {
 			paths[i] = filepath.Base(paths[i])
 		}

@@ -38,6 +38,8 @@ type Config struct {
 	// Expectations is a file of expected failures, "none", or empty for the built-in known deviations.
 	Expectations                                    string
 	FailOnUnexpectedPass, FailFast, RequireComplete bool
+	// RunListed runs the checks that the expectations file lists, instead of skipping them.
+	RunListed bool
 	// Certificate narrows the built-in known deviations to those of Kubernetes in its default configuration.
 	Certificate bool
 
@@ -100,7 +102,7 @@ func (e *EnvironmentError) Unwrap() error { return e.Err }
 // Run provisions the implementation, tests it and reports. A failed check is not an error. The report is nil if the
 // configuration kept the run from starting. It can be called once per process.
 func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target, error)) (*report.Report, error) {
-	p.warnIfWiderThanBaseline()
+	p.warnOfExpectations()
 
 	// Provision the implementation.
 	target, err := provision(ctx)

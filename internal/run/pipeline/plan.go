@@ -112,7 +112,7 @@ func (p *Plan) newRun() report.Run {
 	if p.Searches() {
 		s.Replay, s.ReportDir = p.ReplayPaths, p.ReportDir
 	}
-	s.ExpectationsDigest, s.Baseline = p.expectationsDigest, p.baselineRun()
+	s.ExpectationsDigest, s.BaselineSeed, s.EveryLevel, s.RunListed = p.expectationsDigest, p.expectations.Seed, p.hasExpectationsFile(), p.RunListed
 	if p.RerunOf != nil {
 		s.RerunOf = p.RerunOf.Started
 	}

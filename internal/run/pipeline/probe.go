@@ -33,9 +33,6 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 		c = p.Declare(c)
 	}
 	what := c.Describe()
-	for _, warning := range p.expectations.Warnings {
-		fmt.Fprintln(p.Out, "warning:", warning)
-	}
 	if warning := kubeversion.Warning(what.Version); warning != "" {
 		fmt.Fprintln(p.Out, "warning:", warning)
 	}

@@ -210,6 +210,10 @@ var portFaults = []portFaultEdit{
 		spec.AllocNodePortExhaustedRefused), allocateDuplicateWhenFull),
 	portFault(fault.New("node-port-given-twice", "Every eighth dynamically allocated node port or health check node port repeats the previous one, and is not reserved.",
 		spec.AllocNodePortConcurrentDynamic, spec.APIHealthCheckNodePortAssigned), repeatEveryEighthAllocation),
+	portFault(fault.New("last-node-port-refused", "The last port of the node port range cannot be requested.",
+		spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen), func(r *bandRules) {
+		r.admits.Replace(func(b *bands, n uint64) bool { return n+1 < b.lower.size+b.upper.size })
+	}),
 	portFault(fault.New("node-port-static-only-upper-band", "Node ports in the lower band cannot be requested.",
 		spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset })
