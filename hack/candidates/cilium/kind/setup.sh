@@ -37,9 +37,18 @@ helm upgrade --install cilium "${chart[@]}" --kube-context "kind-$cluster" --nam
 kubectl -n kube-system rollout status daemonset/cilium --timeout 10m
 
 # An agent is ready before it has compiled its programs. Those of the host endpoint serve the node ports.
-for pod in $(kubectl -n kube-system get pods -l k8s-app=cilium -o name); do
-  while states=$(kubectl -n kube-system exec "$pod" -c cilium-agent -- cilium-dbg endpoint list -o 'jsonpath={[*].status.state}') || true; ! [[ $states =~ ^(ready ?)+$ ]]; do
+deadline=$((SECONDS + 600))
+agents=$(kubectl -n kube-system get pods -l k8s-app=cilium -o name)
+for pod in $agents; do
+  until states=$(kubectl -n kube-system exec "$pod" -c cilium-agent -- timeout 60 cilium-dbg endpoint list -o 'jsonpath={[*].status.state}') &&
+    [[ $states =~ ^(ready ?)+$ ]]; do
+    if ((SECONDS >= deadline)); then
+      echo "cilium: the endpoints of $pod are not ready after ten minutes (${states:-no answer});" \
+        "see kubectl --context kind-$cluster -n kube-system logs $pod" >&2
+      exit 1
+    fi
     echo "waiting for the endpoints of $pod: $states"
     sleep 5
   done
 done
+kubectl -n kube-system rollout status deployment/coredns --timeout 10m
