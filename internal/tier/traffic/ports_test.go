@@ -12,7 +12,7 @@ import (
 
 func TestAPortIsUsedAgainWhenAllOthersWere(t *testing.T) {
 	var ports Ports
-	client, other := candidate.Client{Node: "a"}, candidate.Client{Node: "b"}
+	client, other := route{from: candidate.Client{Node: "a"}}, route{from: candidate.Client{Node: "b"}}
 	taken := map[uint16]bool{}
 	first := ports.next(client)
 	for port := first; len(taken) < ephemeralPortCount; port = ports.next(client) {
@@ -22,8 +22,28 @@ func TestAPortIsUsedAgainWhenAllOthersWere(t *testing.T) {
 		taken[port] = true
 		ports.next(other) // another client has its own sequence
 	}
-	if last := ports.lastPortOffsets[client]; firstEphemeralPort+last != int(first) {
+	if last := ports.lastPortOffsets[client.from]; firstEphemeralPort+last != int(first) {
 		t.Errorf("after all of them comes port %d, not %d again", firstEphemeralPort+last, first)
+	}
+}
+
+// Cilium sends a UDP flow that it knows to the flow's old endpoint, and moves the client's session there.
+func TestTrafficToOtherDestinationsDoesNotBringAFlowBack(t *testing.T) {
+	var ports Ports
+	service := route{candidate.Client{Gateway: "a"}, udp, addrPort(loopback4, 80)}
+	other := route{service.from, udp, addrPort(loopback4, 81)}
+	taken := map[uint16]bool{}
+	for range 3 {
+		for range 100 {
+			port := ports.next(service)
+			if taken[port] {
+				t.Fatalf("port %d is used again after %d flows to its destination", port, len(taken))
+			}
+			taken[port] = true
+		}
+		for range ephemeralPortCount - 100 {
+			ports.next(other)
+		}
 	}
 }
 

@@ -240,7 +240,7 @@ func (p *Prober) connectSocket(ctx context.Context, in Namespace, c *connection,
 	for try := 0; ; try++ {
 		from := source
 		if from.Port() == 0 {
-			from = netip.AddrPortFrom(source.Addr(), p.sourcePortAllocator().next(probe.From))
+			from = netip.AddrPortFrom(source.Addr(), p.sourcePortAllocator().next(route{probe.From, probe.Protocol, probe.To}))
 		}
 		if probe.Protocol == corev1.ProtocolUDP {
 			if err := p.reserveFlow(c, flow{probe.From, from, probe.To}); err != nil {
