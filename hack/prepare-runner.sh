@@ -27,6 +27,9 @@ for tier; do
     # https://kind.sigs.k8s.io/docs/user/known-issues/#pod-errors-due-to-too-many-open-files
     at_least fs.inotify.max_user_instances 512
     at_least fs.inotify.max_user_watches 524288
+    # All clusters share the neighbor tables.
+    at_least net.ipv4.neigh.default.gc_thresh3 8192
+    at_least net.ipv6.neigh.default.gc_thresh3 8192
     ;;
   esac
 done

@@ -25,6 +25,7 @@ const (
 type Capacity struct {
 	cores                int
 	memory, inotifyLimit int64
+	neighborLimits       neighborEntries
 	cgroupV1, isRemote   bool
 }
 
@@ -53,7 +54,10 @@ func KindCapacity(ctx context.Context, out io.Writer, clusters []kindcluster.Opt
 
 func (h *kindHost) capacity() Capacity {
 	const systemReserve = 512 << 20
-	return Capacity{h.CPUs, cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyInstancesSysctl)), h.CgroupV1, h.isRemote}
+	return Capacity{
+		cores: h.CPUs, memory: cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), inotifyLimit: int64(h.sysctl(inotifyInstancesSysctl)),
+		neighborLimits: h.neighborLimits(), cgroupV1: h.CgroupV1, isRemote: h.isRemote,
+	}
 }
 
 // Cores returns the number of cores to plan for. The environment variable GOMAXPROCS overrides the detected number.
@@ -83,7 +87,7 @@ func countLoad(m schedule.Machine, units []schedule.Unit, i int) (trafficChecks,
 	return trafficChecks, min(len(servers), schedule.Servers(m.Share(units, i)))
 }
 
-// Shortage returns a message if the host lacks the memory or inotify instances to run the m.Clusters largest clusters at once, or else "".
+// Shortage returns a message if the host lacks the memory, inotify instances or neighbor entries to run the m.Clusters largest clusters at once, or else "".
 func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 	var memory, inotify []int64
 	for i, u := range units {
@@ -97,7 +101,7 @@ func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 	if need := sumOfLargest(inotify, m.Clusters); c.inotifyLimit > 0 && need > c.inotifyLimit {
 		return fmt.Sprintf("they need about %d inotify instances, and %s is %d", need, inotifyInstancesSysctl, c.inotifyLimit)
 	}
-	return ""
+	return c.neighborShortage(m, units)
 }
 
 func sumOfLargest(needs []int64, n int) (sum int64) {

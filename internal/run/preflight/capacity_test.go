@@ -1,10 +1,12 @@
 package preflight
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
@@ -24,6 +26,11 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 		t.Errorf("a virtual machine with one core: %d cores, %+v", desktop.Cores(), desktop)
 	}
 	copies := slices.Repeat([]schedule.Unit{traffic}, 3)
+	traffic.Cluster.ServiceCIDRs = []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16")}
+	ipv4 := slices.Repeat([]schedule.Unit{traffic}, 4)
+	traffic.Cluster.ServiceCIDRs = append(traffic.Cluster.ServiceCIDRs, netip.MustParsePrefix("fd00::/112"))
+	dualStack, stock := slices.Repeat([]schedule.Unit{traffic}, 4), (&kindHost{}).capacity()
+	raised := (&kindHost{readKernelFile: fstest.MapFS{"proc/sys/net/ipv6/neigh/default/gc_thresh3": {Data: []byte("8192\n")}}.ReadFile}).capacity()
 	for name, c := range map[string]struct {
 		Capacity
 		clusters int
@@ -36,6 +43,10 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 		"extra API servers":  {Capacity{inotifyLimit: 100, cgroupV1: true}, 2, []schedule.Unit{api, api}, "126 inotify"},
 		"three copies":       {Capacity{inotifyLimit: 512}, 3, copies, "885 inotify"},
 		"cgroup v1":          {Capacity{inotifyLimit: 512, cgroupV1: true}, 3, copies, ""},
+		"two dual-stack":     {stock, 2, dualStack, ""},
+		"four dual-stack":    {stock, 4, dualStack, "1584 neighbor entries, and net.ipv6.neigh.default.gc_thresh3"},
+		"four IPv4":          {stock, 4, ipv4, ""},
+		"a larger table":     {raised, 4, dualStack, ""},
 		"unknown":            {Capacity{}, 3, copies, ""},
 	} {
 		if got := c.Shortage(schedule.Machine{Cores: 4, Clusters: c.clusters}, c.units); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {

@@ -101,15 +101,16 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 		return nil
 	}
 	var modes, images []string
-	workers, ipv6 := 0, false
+	workers, ipv4, ipv6 := 0, false, false
 	for _, c := range clusters {
 		modes = append(modes, cmp.Or(c.ProxyMode, environment.DefaultProxyMode))
 		images = append(images, c.Images()...)
 		workers = max(workers, c.Workers+c.Spares)
+		ipv4 = ipv4 || len(c.ServiceCIDRs) == 0 || slices.ContainsFunc(c.ServiceCIDRs, func(p netip.Prefix) bool { return p.Addr().Is4() })
 		ipv6 = ipv6 || slices.ContainsFunc(c.ServiceCIDRs, func(p netip.Prefix) bool { return p.Addr().Is6() })
 	}
 	for _, mode := range slices.Compact(modes) {
-		findings = append(findings, h.checkKernel(mode))
+		findings = append(findings, h.checkKernel(mode, ipv4, ipv6))
 	}
 	if ipv6 {
 		findings = append(findings, h.checkIPv6())
@@ -165,22 +166,52 @@ func (h *kindHost) kernelConfig() string {
 	return h.readFile("boot/config-" + h.Kernel)
 }
 
-func (h *kindHost) checkKernel(mode string) Finding {
+// The kernel options that the rules of each kube-proxy mode need, and those that the egress filter needs.
+var (
+	kernelOptionsByMode = map[string][]string{
+		"ipvs":     {"IP_VS"},
+		"iptables": {"NETFILTER_XT_MATCH_STATISTIC"},
+		"nftables": {"NF_TABLES", "NFT_NUMGEN", "NFT_CT", "NFT_NAT", "NFT_MASQ", "NFT_REJECT"},
+	}
+	filterKernelOptions = []string{"NF_TABLES", "NF_TABLES_INET", "NFT_CT", "NFT_REJECT"}
+)
+
+// missingOptions lists the options that a kernel configuration has neither built in nor as a module.
+func missingOptions(config string, options []string) string {
+	var missing []string
+	for _, option := range options {
+		if !strings.Contains(config, "\nCONFIG_"+option+"=") {
+			missing = append(missing, "CONFIG_"+option)
+		}
+	}
+	return strings.Join(missing, ", ")
+}
+
+func (h *kindHost) checkKernel(mode string, ipv4, ipv6 bool) Finding {
 	const name, fix = "kernel", "use another --proxy-mode or another kernel"
-	option := map[string]string{"ipvs": "CONFIG_IP_VS", "nftables": "CONFIG_NF_TABLES", "iptables": "CONFIG_NETFILTER_XT_MATCH_STATISTIC"}[mode]
+	options := slices.Clone(kernelOptionsByMode[mode])
+	if mode == "nftables" && ipv4 {
+		options = append(options, "NFT_FIB_IPV4")
+	}
+	if mode == "nftables" && ipv6 {
+		options = append(options, "NFT_FIB_IPV6")
+	}
 	release, err := version.ParseGeneric(h.Kernel)
-	switch config := h.kernelConfig(); {
+	config := h.kernelConfig()
+	switch forProxy, forFilter := missingOptions(config, options), missingOptions(config, filterKernelOptions); {
 	case mode == "nftables" && err == nil && release.LessThan(version.MajorMinor(5, 13)):
 		return Finding{name, "kube-proxy's nftables mode requires Linux 5.13 or later, but this is " + h.Kernel, fix, Problem}
-	case option == "":
+	case config != "" && forProxy != "":
+		return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, forProxy, h.Kernel), fix, Problem}
+	case config != "" && mode == "iptables" && h.trafficCheckCount > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="):
+		return Finding{name, fmt.Sprintf("Linux %s was built without xt_recent (CONFIG_NETFILTER_XT_MATCH_RECENT), so kube-proxy cannot write its iptables rules while any Service has session affinity", h.Kernel),
+			fix + " (on WSL 2, run `wsl --update`)", Problem}
+	case config != "" && forFilter != "" && h.trafficCheckCount > 0:
+		return Finding{name, fmt.Sprintf("Linux %s was built without %s, so test traffic may leave the cluster", h.Kernel, forFilter), "use another kernel", Warning}
+	case len(options) == 0:
 		return Finding{name, "Linux " + h.Kernel, "", OK}
 	case config == "":
 		return Finding{name, fmt.Sprintf("Linux %s (support for %s mode not checked: the kernel configuration is not readable)", h.Kernel, mode), "", OK}
-	case !strings.Contains(config, "\n"+option+"="):
-		return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, option, h.Kernel), fix, Problem}
-	case mode == "iptables" && h.trafficCheckCount > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="):
-		return Finding{name, fmt.Sprintf("Linux %s was built without xt_recent (CONFIG_NETFILTER_XT_MATCH_RECENT), so kube-proxy cannot write its iptables rules while any Service has session affinity", h.Kernel),
-			fix + " (on WSL 2, run `wsl --update`)", Problem}
 	}
 	return Finding{name, fmt.Sprintf("Linux %s supports %s mode", h.Kernel, mode), "", OK}
 }

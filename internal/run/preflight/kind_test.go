@@ -30,20 +30,32 @@ func TestKindHostFindings(t *testing.T) {
 		e.host.engine, e.files["proc/modules"] = containerengine.Podman, file(modules)
 	}
 	const natModules = "iptable_nat 12288 1 - Live 0x0\nip6table_nat 12288 1 - Live 0x0"
+	const nftables = "\nCONFIG_NF_TABLES=m\nCONFIG_NF_TABLES_INET=y\nCONFIG_NFT_NUMGEN=m\nCONFIG_NFT_CT=m\nCONFIG_NFT_NAT=m\nCONFIG_NFT_MASQ=m" +
+		"\nCONFIG_NFT_REJECT=m\nCONFIG_NFT_FIB_IPV6=m\n"
+	without := func(e *environment, option string) {
+		e.files["boot/config-6.1.0"] = file(strings.Replace(string(e.files["boot/config-6.1.0"].Data), "\n"+option+"=", "\n#", 1))
+	}
 	iptables := func(e *environment, recent string) {
 		e.cluster.ProxyMode, e.host.trafficCheckCount = "iptables", 1
-		e.files["boot/config-6.1.0"] = file("\nCONFIG_NETFILTER_XT_MATCH_STATISTIC=y\n" + recent)
+		e.files["boot/config-6.1.0"] = file(nftables + "CONFIG_NETFILTER_XT_MATCH_STATISTIC=y\n" + recent)
 	}
 	for name, c := range map[string]struct {
 		change   func(*environment)
 		severity Severity
 		want     string
 	}{
-		"healthy":             {func(*environment) {}, OK, ""},
-		"unreadable kernel":   {func(e *environment) { e.host.readKernelFile, e.cluster.ProxyMode = nil, "ipvs" }, OK, ""},
-		"no IPVS":             {func(e *environment) { e.cluster.ProxyMode = "ipvs" }, Problem, "CONFIG_IP_VS"},
-		"iptables":            {func(e *environment) { iptables(e, "CONFIG_NETFILTER_XT_MATCH_RECENT=m") }, OK, ""},
-		"no xt_recent":        {func(e *environment) { iptables(e, "# CONFIG_NETFILTER_XT_MATCH_RECENT is not set") }, Problem, "xt_recent"},
+		"healthy":           {func(*environment) {}, OK, ""},
+		"unreadable kernel": {func(e *environment) { e.host.readKernelFile, e.cluster.ProxyMode = nil, "ipvs" }, OK, ""},
+		"no IPVS":           {func(e *environment) { e.cluster.ProxyMode = "ipvs" }, Problem, "CONFIG_IP_VS"},
+		"iptables":          {func(e *environment) { iptables(e, "CONFIG_NETFILTER_XT_MATCH_RECENT=m") }, OK, ""},
+		"no xt_recent":      {func(e *environment) { iptables(e, "# CONFIG_NETFILTER_XT_MATCH_RECENT is not set") }, Problem, "xt_recent"},
+		"no numgen":         {func(e *environment) { without(e, "CONFIG_NFT_NUMGEN") }, Problem, "CONFIG_NFT_NUMGEN"},
+		"no fib for IPv6":   {func(e *environment) { without(e, "CONFIG_NFT_FIB_IPV6") }, Problem, "CONFIG_NFT_FIB_IPV6"},
+		"no fib for IPv4":   {func(e *environment) { e.cluster.ServiceCIDRs = nil }, Problem, "CONFIG_NFT_FIB_IPV4"},
+		"no egress filter": {func(e *environment) {
+			iptables(e, "CONFIG_NETFILTER_XT_MATCH_RECENT=m")
+			without(e, "CONFIG_NF_TABLES")
+		}, Warning, "may leave the cluster"},
 		"old kernel":          {func(e *environment) { e.host.Kernel = "5.4.0-1-generic" }, Problem, "5.13"},
 		"no IPv6":             {func(e *environment) { delete(e.files, ipv6) }, Problem, "ipv6.disable"},
 		"IPv4-only network":   {func(e *environment) { e.answers["network"] = "false" }, Problem, "docker network rm"},
@@ -71,7 +83,7 @@ func TestKindHostFindings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e := environment{
 				cluster: kindcluster.Options{ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("fd00::/112")}, ProxyMode: "nftables", Workers: 5},
-				files:   fstest.MapFS{instances: file("512"), watches: file("65536"), ipv6: file("0"), "boot/config-6.1.0": file("# CONFIG_IP_VS is not set\nCONFIG_NF_TABLES=m\nCONFIG_IP_NF_NAT=m\nCONFIG_IP6_NF_NAT=m")},
+				files:   fstest.MapFS{instances: file("512"), watches: file("65536"), ipv6: file("0"), "boot/config-6.1.0": file("# CONFIG_IP_VS is not set" + nftables + "CONFIG_IP_NF_NAT=m\nCONFIG_IP6_NF_NAT=m")},
 				answers: map[string]string{"network": "true", "image": "amd64 [/usr/local/bin/entrypoint /sbin/init]"},
 			}
 			e.host = kindHost{
