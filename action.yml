@@ -53,7 +53,7 @@ runs:
       id: go
       shell: bash
       run: command -v go || printf 'missing=true\ntoolchain=%s\n' "${GOTOOLCHAIN-}" >>"$GITHUB_OUTPUT"
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       if: ${{ steps.go.outputs.missing == 'true' }}
       with:
         go-version: "1.27"
@@ -80,7 +80,7 @@ runs:
           echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum fixtures/kubernetes-releases.txt internal/tier/lab/programs/*.go | git hash-object --stdin)"
         } >>"$GITHUB_OUTPUT"
     - name: cache Go modules and builds
-      uses: actions/cache@v5
+      uses: actions/cache@v6
       with:
         path: ${{ runner.temp }}/conformance-go
         key: conformance-go-${{ runner.os }}-${{ runner.arch }}-${{ steps.cache.outputs.go }}
@@ -99,7 +99,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/hack/prepare-runner.sh" "$TIER"'
     - name: cache the lab binaries
       if: ${{ inputs.tier == 'lab' && inputs.merge != 'true' }}
-      uses: actions/cache@v5
+      uses: actions/cache@v6
       with:
         path: ~/.cache/conformance
         key: conformance-lab-${{ runner.os }}-${{ runner.arch }}-${{ inputs.kubernetes-version }}-${{ steps.cache.outputs.lab }}
@@ -113,7 +113,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/hack/action.sh" locate'
     - name: download the shards
       if: ${{ inputs.merge == 'true' }}
-      uses: actions/download-artifact@v7
+      uses: actions/download-artifact@v8
       with:
         pattern: ${{ steps.shards.outputs.pattern }}
         path: ${{ steps.shards.outputs.directory }}
@@ -137,7 +137,7 @@ runs:
     # Without overwrite, two runs that share a name fail here, and neither replaces a shard of the other.
     - name: upload the reports
       if: ${{ !cancelled() && inputs.artifact != '' && (inputs.shard == '' || steps.run.outputs.artifact-suffix != '') }}
-      uses: actions/upload-artifact@v6
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ inputs.artifact }}${{ steps.run.outputs.artifact-suffix }}
         path: ${{ inputs.report-dir }}

@@ -55,8 +55,8 @@ jobs:
       matrix:
         include: ${{ fromJSON(needs.cells.outputs.include) }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           check-latest: true
@@ -70,7 +70,7 @@ jobs:
           KIND_FLAGS: --proxy-mode=${{ matrix.mode }}
           SERVICE_CIDRS: ${{ matrix.ranges }}
       # The logs that kind exports of a cluster that was not found conformant, or could not be judged, are in the folder of the report.
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: report-kind-${{ matrix.cell }}

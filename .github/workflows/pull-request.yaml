@@ -20,7 +20,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: list
         shell: bash
         env:
@@ -39,10 +39,10 @@ jobs:
       matrix:
         step: ${{ fromJSON(needs.list.outputs.names) }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # samples rotate with the number of commits
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           check-latest: true
@@ -53,7 +53,7 @@ jobs:
       - if: ${{ matrix.step == 'kind-quick' }}
         run: sudo sysctl fs.inotify.max_user_instances=128
       - if: ${{ startsWith(matrix.step, 'lab') || matrix.step == 'distributions-api' }}
-        uses: actions/cache@v5
+        uses: actions/cache@v6
         with:
           path: ~/.cache/conformance
           key: lab-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'fixtures/kubernetes-releases.txt', 'internal/tier/lab/programs/*.go') }}
@@ -63,7 +63,7 @@ jobs:
           STEP: ${{ matrix.step }}
           NODE_IMAGE: kindest/node:v1.37.0
           FUZZ_RUNS: "200000"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: report-${{ matrix.step }}
@@ -76,20 +76,24 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: ./
         with:
           tier: reference
 
   # The job of docs/reference/ci.md, with the runner's own Go and Docker, and kind's default node image.
   action-kind:
-    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-latest, ubuntu-24.04, ubuntu-26.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: ./
         with:
           tier: kind
           smoke: ${{ github.event_name == 'pull_request' }}
           quick: ${{ github.event_name != 'pull_request' }}
-          artifact: report-action-kind
+          artifact: report-action-kind-${{ matrix.runner }}

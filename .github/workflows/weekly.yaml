@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: curl -fsSL --retry 3 -o "$RUNNER_TEMP/future.yaml" https://raw.githubusercontent.com/kubernetes/kubernetes/master/test/conformance/testdata/future-conformance.yaml
       - run: hack/future-conformance.sh "$RUNNER_TEMP/future.yaml"
 
@@ -27,8 +27,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 350
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           check-latest: true
@@ -36,7 +36,7 @@ jobs:
       - name: corpus folder
         id: corpus
         run: echo "path=$(go env GOCACHE)/fuzz" >>"$GITHUB_OUTPUT"
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: ${{ steps.corpus.outputs.path }}
           key: fuzz-${{ github.run_id }}
@@ -44,7 +44,7 @@ jobs:
       - run: .ci/run fuzz
         env:
           FUZZ_RUNS: ${{ inputs.runs || '3000000' }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:
           name: fuzz-failures
