@@ -47,7 +47,7 @@ func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan,
 		o.Servers = servers
 		servers.Limit(schedule.Servers(t.cpuCoreShare))
 		if capacity.Remote() && p.Traffic {
-			memory.MirrorPressure(ctx, t.kubeconfig+".pressure", servers.MemoryPressure)
+			memory.MirrorPressure(ctx, t.kubeconfig+".pressure-", servers.Pressure)
 		}
 	}
 	if linkPattern, err := kindcluster.OpenLinks(t.kindName); opened("low-MTU links", err, spec.NarrowLinks) {

@@ -90,7 +90,8 @@ func CreateFromFile(ctx context.Context, name, file, dir, logDir string) (*Clust
 	if err := yaml.Unmarshal(config, &parsed); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return createKindCluster(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(parsed.Nodes)), dir, logDir, &Options{})
+	o := &Options{NoNetwork: parsed.Networking.DisableDefaultCNI}
+	return createKindCluster(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(parsed.Nodes)), dir, logDir, o)
 }
 
 func createKindCluster(ctx context.Context, k *Kind, config []byte, nodes int, dir, logDir string, o *Options) (*Cluster, error) {
@@ -123,6 +124,11 @@ func createKindCluster(ctx context.Context, k *Kind, config []byte, nodes int, d
 	return create(ctx, k, name, file, logDir, install, func(ctx context.Context, kubeconfig string) error {
 		if err := newReadinessWaiter(nodes)(ctx, kubeconfig); err != nil {
 			return err
+		}
+		if nodes > 1 && !o.NoNetwork {
+			if err := k.waitForPodRoutes(ctx, kubeconfig); err != nil {
+				return err
+			}
 		}
 		return k.verifyBinaries(ctx, o.Binaries)
 	})

@@ -130,9 +130,9 @@ func (s *Servers) poolSize(ctx context.Context) int {
 // Limit lowers the maximum number of extra API servers that run at the same time.
 func (s *Servers) Limit(servers int) { s.pool.Limit(servers) }
 
-// MemoryPressure returns /proc/pressure/memory of the kernel that runs the nodes.
-func (s *Servers) MemoryPressure(ctx context.Context) (string, error) {
-	return s.runScript(ctx, "cat /proc/pressure/memory")
+// Pressure returns a file of /proc/pressure, such as "memory", of the kernel that runs the nodes.
+func (s *Servers) Pressure(ctx context.Context, resource string) (string, error) {
+	return s.runScript(ctx, "cat /proc/pressure/"+resource)
 }
 
 // runScript runs a shell script on the control-plane node, and returns its standard output.

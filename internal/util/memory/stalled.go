@@ -14,31 +14,34 @@ import (
 
 // Stalled returns the total time since boot during which some process waited for memory (Linux pressure stall information). A
 // machine with enough memory almost never stalls, however busy it is. ok is false if the system does not report it.
-func Stalled() (total time.Duration, ok bool) {
-	pressure, err := os.ReadFile(cmp.Or(os.Getenv(pressureFileEnvVar), "/proc/pressure/memory"))
+func Stalled() (total time.Duration, ok bool) { return stalledOn("memory") }
+
+// StalledOnCPU is like Stalled, for the time during which some process waited for a CPU.
+func StalledOnCPU() (total time.Duration, ok bool) { return stalledOn("cpu") }
+
+func stalledOn(resource string) (time.Duration, bool) {
+	pressure, err := os.ReadFile(cmp.Or(os.Getenv(pressureFileEnvVar), "/proc/pressure/") + resource)
 	if err != nil {
 		return 0, false
 	}
 	return parsePressure(pressure)
 }
 
-// StalledOnCPU is like Stalled, for the time during which some process waited for a CPU. It is unknown for a machine that MirrorPressure follows.
-func StalledOnCPU() (total time.Duration, ok bool) {
-	pressure, err := os.ReadFile("/proc/pressure/cpu")
-	if err != nil || os.Getenv(pressureFileEnvVar) != "" {
-		return 0, false
-	}
-	return parsePressure(pressure)
-}
+// pressureFileEnvVar holds the path of a mirrored file, without the name of its resource.
+const pressureFileEnvVar = "CONFORMANCE_PRESSURE"
 
-const pressureFileEnvVar = "CONFORMANCE_MEMORY_PRESSURE"
-
-// MirrorPressure makes Stalled report on another machine, in this process and its children. readPressure returns that machine's
-// /proc/pressure/memory, which is copied to mirrorPath every second until ctx ends. If the first copy fails, MirrorPressure does nothing.
-func MirrorPressure(ctx context.Context, mirrorPath string, readPressure func(context.Context) (string, error)) {
+// MirrorPressure makes Stalled and StalledOnCPU report on another machine, in this process and its children. readPressure returns a file
+// of that machine's /proc/pressure. Every second until ctx ends, each is copied to mirrorPath followed by its name. If the first copy
+// fails, MirrorPressure does nothing.
+func MirrorPressure(ctx context.Context, mirrorPath string, readPressure func(ctx context.Context, resource string) (string, error)) {
 	update := func() bool {
-		text, err := readPressure(ctx)
-		return err == nil && wholefile.Write(mirrorPath, []byte(text), 0o600) == nil
+		for _, resource := range []string{"memory", "cpu"} {
+			text, err := readPressure(ctx, resource)
+			if err != nil || wholefile.Write(mirrorPath+resource, []byte(text), 0o600) != nil {
+				return false
+			}
+		}
+		return true
 	}
 	if !update() || os.Setenv(pressureFileEnvVar, mirrorPath) != nil {
 		return

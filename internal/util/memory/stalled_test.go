@@ -25,12 +25,18 @@ func TestStalledFollowsAMirroredMachine(t *testing.T) {
 	t.Setenv(pressureFileEnvVar, "")
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		MirrorPressure(t.Context(), filepath.Join(t.TempDir(), "pressure"), func(context.Context) (string, error) {
+		MirrorPressure(t.Context(), filepath.Join(t.TempDir(), "pressure"), func(_ context.Context, resource string) (string, error) {
+			if resource == "cpu" {
+				return fmt.Sprintf("some total=%d\n", time.Since(start).Microseconds()/2), nil
+			}
 			return fmt.Sprintf("some total=%d\n", time.Since(start).Microseconds()), nil
 		})
 		time.Sleep(3500 * time.Millisecond)
 		if got, ok := Stalled(); !ok || got != 3*time.Second {
 			t.Errorf("got %s, %t; want 3s", got, ok)
+		}
+		if got, ok := StalledOnCPU(); !ok || got != 1500*time.Millisecond {
+			t.Errorf("on the CPU: got %s, %t; want 1.5s", got, ok)
 		}
 	})
 }
