@@ -79,6 +79,8 @@ type Description struct {
 	BlockedProtocols []string `json:"blockedProtocols,omitempty"`
 	// FurtherServiceCIDRs are ranges that addresses come from as well, beside those of the control planes: somebody has extended the cluster by ServiceCIDR objects.
 	FurtherServiceCIDRs []string `json:"furtherServiceCIDRs,omitempty"`
+	// AllocatorDualWrite means that an API server of 1.34 allocates cluster IPs like 1.33, because DisableAllocatorDualWrite is off.
+	AllocatorDualWrite bool `json:"allocatorDualWrite,omitempty"`
 	// ServiceCIDRPool limits the ServiceCIDRs that checks add to the Shared control plane.
 	ServiceCIDRPool environment.ServiceCIDRPool `json:"serviceCIDRPool,omitzero"`
 	// Admission is set where the operators may have configured what the API server admits. A run asks it before it

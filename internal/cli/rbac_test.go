@@ -488,7 +488,10 @@ func allowedForEveryUser(a rbacAttributes) bool {
 }
 
 func ruleGrants(rule rbacv1.PolicyRule, a rbacAttributes) bool {
-	return a.path == "" && slices.Contains(rule.Verbs, a.verb) && slices.Contains(rule.APIGroups, a.group) &&
+	if a.path != "" {
+		return slices.Contains(rule.Verbs, a.verb) && slices.Contains(rule.NonResourceURLs, a.path)
+	}
+	return slices.Contains(rule.Verbs, a.verb) && slices.Contains(rule.APIGroups, a.group) &&
 		slices.Contains(rule.Resources, a.resource) && (len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, a.name))
 }
 

@@ -202,7 +202,8 @@ func (x *Expectation) excludes(c *candidate.Description) string {
 	}
 	// An emulated version has the feature gates of its number, and the bugs of its binary.
 	emulated := version == c.Version && c.EmulatedBy() != ""
-	if admits, err := kubeversion.ParseConstraint(x.Versions); err != nil || !admits(version) && (!emulated || !admits(c.EmulatedBy())) {
+	admits, err := kubeversion.ParseConstraint(x.Versions)
+	if err != nil || !admits(version) && (!emulated || !admits(c.EmulatedBy())) && (!x.concernsDualWrites(c) || !admits("v1.33")) {
 		return fmt.Sprintf("versions %q does not include %q", x.Versions, version)
 	}
 	if x.ProxyMode != "" && x.ProxyMode != c.ProxyMode && !x.Universal {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/util/insist"
 )
@@ -34,10 +35,12 @@ const (
 	deletePageSize = 500
 )
 
-// usesBitmapAndIPAddress reports whether the server is version 1.33, whose kube-apiserver picks an address from a bitmap, then
+// usesBitmapAndIPAddress reports whether the server allocates like version 1.33, which picks an address from a bitmap, then
 // creates its IPAddress, and rejects the Service if that object exists (pkg/registry/core/service/ipallocator/cidrallocator.go,
-// v1.33.4, lines 366-373). Only the version is compared, because testing for this behavior would leak an address in the bitmap.
-func usesBitmapAndIPAddress(cp *check.ControlPlane) bool { return cp.KnownVersion(">=1.33 <1.34") }
+// v1.33.4, lines 366-373). It is not probed, because that would leak an address in the bitmap.
+func usesBitmapAndIPAddress(cp *check.ControlPlane) bool {
+	return cp.KnownVersion(">=1.33 <1.34") || harness.Active.Candidate.Describe().AllocatorDualWrite
+}
 
 // canReserve tests, with one address, whether an IPAddress object keeps Services from getting that address. If not, the caller
 // fills the range with Services alone, so that a bug covered by another requirement does not fail this check.

@@ -192,7 +192,10 @@ func neededPermissions(roles []byte) (all []authorizationv1.ResourceAttributes, 
 		if err := yaml.Unmarshal(document, &role); err != nil {
 			return nil, err
 		}
-		for _, rule := range role.Rules { // each rule in the fixtures has exactly one resource
+		for _, rule := range role.Rules { // no rule in the fixtures has more than one resource
+			if len(rule.Resources) == 0 { // reading /metrics is optional
+				continue
+			}
 			a := authorizationv1.ResourceAttributes{Group: rule.APIGroups[0]}
 			a.Resource, a.Subresource, _ = strings.Cut(rule.Resources[0], "/")
 			if len(rule.ResourceNames) > 0 {

@@ -22,7 +22,10 @@ func checkCanAddServiceCIDRs(ctx context.Context, client apiclient.Interface, po
 	)
 	ranges := pool.Ranges(ipv6)
 	if len(ranges) == 0 {
-		return Finding{Name: name, Severity: Warning, Detail: "--service-cidr-pool has no range of the primary IP family, " + consequence}
+		return Finding{
+			Name: name, Severity: Warning, Detail: "--service-cidr-pool has no range of the primary IP family, " + consequence,
+			Fix: "name an unused range with it; with Antrea, which has none by default, one next to the Service CIDR",
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

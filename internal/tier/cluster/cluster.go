@@ -236,6 +236,10 @@ func (c *Cluster) discover(ctx context.Context, client apiclient.Interface) (err
 	if err := c.discoverNodePorts(ctx, client); err != nil {
 		return err
 	}
+	if err := c.avoidDistantServiceCIDRs(ctx, client); err != nil {
+		return err
+	}
+	c.description.AllocatorDualWrite = keepsDualWrites(ctx, client, c.description.Version)
 	c.describeOwn()
 	if c.options.Disposable {
 		err = errors.Join(c.putBack(ctx), c.ownsRanges(ctx))
