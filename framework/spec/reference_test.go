@@ -9,8 +9,8 @@ func TestReferencesLeadToSections(t *testing.T) {
 	c := Default()
 	for source, want := range map[string]string{
 		"virtual-ips#session-affinity":                 "https://kubernetes.io/docs/reference/networking/virtual-ips/#session-affinity",
-		"service-v1#spec.type":                         "https://kubernetes.io/docs/reference/kubernetes-api/service-resources/service-v1/",
-		"endpointslice-v1#ports.name":                  "https://kubernetes.io/docs/reference/kubernetes-api/service-resources/endpoint-slice-v1/",
+		"service-v1#spec.type":                         "https://kubernetes.io/docs/reference/kubernetes-api/core/service-v1/",
+		"endpointslice-v1#ports.name":                  "https://kubernetes.io/docs/reference/kubernetes-api/discovery/endpoint-slice-v1/",
 		"kep#KEP-1880":                                 "https://github.com/kubernetes/enhancements/tree/master/keps",
 		"upstream#pkg/kubelet/envvars/envvars.go":      "https://github.com/kubernetes/kubernetes/blob/v1.37.1/pkg/kubelet/envvars/envvars.go",
 		"upstream#k8s.io/api/core/v1/types.go":         "https://github.com/kubernetes/kubernetes/blob/v1.37.1/staging/src/k8s.io/api/core/v1/types.go",

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/klog/v2"
 
+	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
@@ -126,6 +127,11 @@ func newRoot() *cobra.Command {
 	root.AddCommand(newVersion(), newAgent())
 	root.PersistentPreRunE = trimListFlags
 	root.SuggestionsMinimumDistance = 2
+	printUsage := root.UsageFunc()
+	root.SetUsageFunc(func(cmd *cobra.Command) error {
+		options.ShowBooleansPlainly(cmd.Flags())
+		return printUsage(cmd)
+	})
 	return root
 }
 

@@ -205,5 +205,15 @@ func (t Table) Usage(flags *pflag.FlagSet, topic string) string {
 			shown.AddFlag(flag)
 		}
 	})
+	ShowBooleansPlainly(&shown)
 	return shown.FlagUsagesWrapped(120)
+}
+
+// ShowBooleansPlainly keeps pflag from adding "[=true|false]" to the help of each boolean flag, by hiding the method that it looks for.
+func ShowBooleansPlainly(flags *pflag.FlagSet) {
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Value.Type() == "bool" {
+			flag.Value = struct{ pflag.Value }{flag.Value}
+		}
+	})
 }
