@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -36,10 +38,25 @@ func Compare(a, b *report.Report) (findings []string) {
 		same("profiles", a.Selection.Profiles, b.Selection.Profiles)
 		same("slow checks", a.Selection.Slow, b.Selection.Slow)
 	}
+	same("verdicts", a.Verdict, b.Verdict)
+	ours, theirs := profileVerdicts(a), profileVerdicts(b)
+	either := maps.Clone(ours)
+	maps.Copy(either, theirs)
+	for _, p := range slices.Sorted(maps.Keys(either)) {
+		same("verdicts of profile "+string(p), cmp.Or(ours[p], "none"), cmp.Or(theirs[p], "none"))
+	}
 	for _, c := range report.Changes(a, b) {
 		addFinding("%s: %s in one report, %s in the other", c.Requirement, c.Results()[0], c.Results()[1])
 	}
 	return findings
+}
+
+func profileVerdicts(r *report.Report) map[spec.Profile]result.Verdict {
+	all := map[spec.Profile]result.Verdict{}
+	for _, p := range r.Profiles {
+		all[p.Profile] = p.Verdict
+	}
+	return all
 }
 
 // loadBalancerKeys returns the load balancer settings without the values of annotations, which a bundle does not have.

@@ -55,7 +55,10 @@ func VerifyResults(r *report.Report) (findings, notes []string) {
 		a.verifyCompleteness()
 	}
 	if r.Migrated() {
-		notes = append(notes, "an earlier release wrote it, so its verdicts were compared with each other, but not recomputed")
+		for _, line := range r.Overstatements() {
+			a.addFinding("%s", line)
+		}
+		notes = append(notes, "an earlier release wrote it, so its verdicts were compared with its check results, but not recomputed")
 	}
 	if a.unverifiableCount > 0 {
 		notes = append(notes, fmt.Sprintf("\"not applicable\" results that fit the claim, but that only repeating the run can confirm: %d", a.unverifiableCount))
