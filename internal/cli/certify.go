@@ -116,6 +116,9 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err != nil {
 		return harnessError("anonymize the bundle: %w", err)
 	}
+	if len(withoutFlags(arguments, "--seed")) == len(arguments) {
+		arguments = append(arguments, "--seed", fmt.Sprint(f.Seed))
+	}
 	archive, err := bundle.Seal(dir, bundle.Manifest{
 		Created: time.Now().UTC().Truncate(time.Second), Suite: buildversion.String(), Program: program, Catalogue: publications.Digest(), Reproduce: commandLine(arguments),
 	}, key)

@@ -56,6 +56,8 @@ func (f *runFlags) readConfig() error {
 	}
 	// The path of the signing key is private, so it is not recorded.
 	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], f.appliedConfig.Arguments), "--config", "--sign")
+	// The recorded command repeats the whole run, in a directory that has nothing to resume.
+	f.Arguments = slices.DeleteFunc(f.Arguments, func(word string) bool { return word == "--resume" || strings.HasPrefix(word, "--resume=") })
 	return nil
 }
 

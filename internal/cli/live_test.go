@@ -55,6 +55,9 @@ func TestResumeKeepsAFailureThatWouldNotRecur(t *testing.T) {
 	if len(r.Parts) != 2 || r.Parts[0].Results == 0 || r.Parts[1].Results == 0 || r.NotRun > 0 || len(r.Problems()) > 0 || !slices.Equal(before, s.snapshotObjects(t)) {
 		t.Errorf("parts %+v, %d not run, problems %v, objects %v", r.Parts, r.NotRun, r.Problems(), s.snapshotObjects(t))
 	}
+	if first, last := r.Parts[0].Seconds, r.Parts[1].Seconds; first <= 0 || r.TotalSeconds() != first+last || slices.Contains(r.Selection.Arguments, "--resume") {
+		t.Errorf("%v s for the parts %+v, command %q", r.TotalSeconds(), r.Parts, r.Selection.Arguments)
+	}
 	expectExit(t, dir, 0, s.commandLine("run --rerun conformance-report"))
 	if merged := openDefaultReport(t, dir); len(merged.Checks) != len(r.Checks) || merged.Disturbances().Repeated != 1 {
 		t.Errorf("--rerun left %d checks and %+v, want %d with one repeated", len(merged.Checks), merged.Disturbances(), len(r.Checks))

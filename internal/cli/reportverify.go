@@ -21,6 +21,7 @@ func newReportVerify() *cobra.Command {
 		Short: "verify the checksums, verdicts and completeness of bundles",
 		Long: `Verify bundles written by conformance certify, as directories or .tar.gz archives. Verdicts, counts and completeness are recomputed
 with the catalogue that the bundle was written with. Each finding is one line. Notes say what could not be confirmed.
+For a valid bundle, it says whether the bundle is signed, and prints the summary of the run.
 A report.json or a report directory is checked too, but has no claim or checksums and is never a certificate.
 
 Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2 the report is consistent, but is not a bundle.`,
@@ -64,7 +65,7 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 					continue
 				}
 				for _, note := range notes {
-					say("note: " + note)
+					say(note)
 				}
 				o, status := r.Overview(), "valid"
 				switch {
@@ -75,6 +76,7 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 				}
 				say(fmt.Sprintf("%s; %s: %s", status, o.Title, r.VerdictLine()))
 				say(fmt.Sprintf("catalogue %s; the scope is %s", o.Catalogue, o.Scope))
+				r.WriteStoredSummary(cmd.OutOrStdout())
 			}
 			if code != 0 {
 				return &exitError{code: code}
@@ -110,12 +112,20 @@ func (v *bundleVerifier) verify(path string) (r *report.Report, findings, notes 
 	} else {
 		findings, notes = bundle.VerifyResults(r)
 	}
-	if v.key != nil {
+	for i := range notes {
+		notes[i] = "note: " + notes[i]
+	}
+	switch _, signed := files[bundle.SignatureFile]; {
+	case v.key != nil:
 		if finding := files.VerifySignature(v.key); finding != "" {
 			findings = append(findings, finding)
+		} else {
+			notes = append(notes, "signed with the key of --key")
 		}
-	} else if _, signed := files[bundle.SignatureFile]; signed {
-		notes = append(notes, "it is signed: verify the signature with --key")
+	case signed:
+		notes = append(notes, "signed, but not checked: verify the signature with --key")
+	case files != nil:
+		notes = append(notes, "not signed, so nothing shows who made it")
 	}
 	if v.comparedReport != nil && r != nil {
 		for _, difference := range bundle.Compare(r, v.comparedReport) {

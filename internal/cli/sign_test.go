@@ -70,7 +70,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 		stdout, stderr, code := runConformance(t, t.TempDir(), append([]string{"report", "verify"}, args...)...)
 		return stdout + stderr, code
 	}
-	if outputText, code := verify(dir+".tar.gz", "--key", public); code != report.ExitConformant || strings.Contains(outputText, "signed") {
+	if outputText, code := verify(dir+".tar.gz", "--key", public); code != report.ExitConformant || !strings.Contains(outputText, "signed with the key") {
 		t.Errorf("exit code %d: %s", code, outputText)
 	}
 	if outputText, code := verify(dir); code != report.ExitConformant || !strings.Contains(outputText, "verify the signature with --key") {

@@ -24,12 +24,18 @@ func (r *Report) Shortly() string { return r.ShortPhrase().String() }
 
 // ShortPhrase is like Shortly, but returns a phrase that can be translated.
 func (r *Report) ShortPhrase() words.Phrase {
-	o, n := r.Overview(), r.Summary.Requirements
+	o := r.Overview()
 	switch {
 	case o.Reference:
 		return words.Say("short-reference")
 	case o.Unverified:
 		return words.Say("short-unverified")
+	}
+	return r.withScope(r.shortVerdict(&o))
+}
+
+func (r *Report) shortVerdict(o *Overview) words.Phrase {
+	switch n := r.Summary.Requirements; {
 	case o.Verdict == InPart && n.NotJudged > 0:
 		return words.Count("short-not-judged", n.NotJudged)
 	case o.Verdict == result.Conformant && n.KnownDeviations > 0:

@@ -65,6 +65,7 @@ type pageView struct {
 	*Report
 	Name              string
 	Headline, Grounds words.Phrase
+	ScopeLimits       []words.Phrase
 	Caveats, Limits   []words.Phrase
 	Class             string
 	Problems, Rows    []summaryRow
@@ -159,7 +160,7 @@ func (r *Report) HTML() ([]byte, error) {
 	if r.Submitter != nil {
 		v.Name = o.Subject
 	}
-	v.Caveats = o.caveats()
+	v.Caveats, v.ScopeLimits = o.caveats(), r.scopeLimits()
 	for _, row := range r.summary() {
 		if row.Class == "bad" || row.Class == "unknown" {
 			v.Problems = append(v.Problems, row)
@@ -275,7 +276,7 @@ func (r *Report) runProperties() (all []runProperty) {
 	}
 	add("suite", r.SuiteVersion)
 	add("started", r.Started.Format("2006-01-02 15:04:05 MST"))
-	add("duration", fmt.Sprintf("%.1f s", r.Seconds))
+	add("duration", fmt.Sprintf("%.1f s", r.TotalSeconds()))
 	add("seed", fmt.Sprint(r.Seed))
 	add("residue", r.ResidueLine())
 	if r.Selection.ofShard() {

@@ -85,7 +85,7 @@ func (s *junitSuite) add(j junitCase, took float64) {
 
 // junitFile encodes the suites that have cases.
 func (r *Report) junitFile(suites []junitSuite) ([]byte, error) {
-	all := junitSuites{Name: "service conformance", Time: seconds(r.Seconds)}
+	all := junitSuites{Name: "service conformance", Time: seconds(r.TotalSeconds())}
 	for _, s := range suites {
 		if s.Tests > 0 {
 			all.Suites = append(all.Suites, s)

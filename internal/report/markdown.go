@@ -17,7 +17,7 @@ const maxMarkdownSize = 63 << 10
 func (r *Report) Markdown() ([]byte, error) {
 	var b strings.Builder
 	o := r.Overview()
-	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(r.headline().String()), MarkdownText(r.Sentence()))
+	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(r.withScope(r.headline()).String()), MarkdownText(r.Sentence()))
 	r.writeMarkdownSummary(&b)
 	// Later runs look for this line to recognize the file as generated and safe to overwrite.
 	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
@@ -40,7 +40,7 @@ func (r *Report) Markdown() ([]byte, error) {
 		for _, p := range r.ProfileResults() {
 			n := p.Requirements
 			fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d |\n",
-				MarkdownText(string(p.Profile)), MarkdownText(p.Result().String()), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Unknown, n.NotJudged, n.NotApplicable)
+				MarkdownText(string(p.Profile)), MarkdownText(r.ScopedResult(p.Verdict, p.Profile).String()), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Unknown, n.NotJudged, n.NotApplicable)
 		}
 		r.writeNotApplicableReasons(&b)
 	}

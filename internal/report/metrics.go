@@ -30,7 +30,7 @@ func (r *Report) Metrics() ([]byte, error) {
 	o := r.Overview()
 	m.writeSample("conformance_run_info", 1, "verdict", string(o.Verdict), "suite", r.SuiteVersion, "subject", o.Subject, "scope", o.ShortScope, "catalogue", o.Catalogue)
 	m.writeFamily("conformance_run_seconds", "gauge", "seconds", "Duration of the run.")
-	m.writeSample("conformance_run_seconds", r.Seconds)
+	m.writeSample("conformance_run_seconds", r.TotalSeconds())
 	m.writeFamily("conformance_run_timestamp_seconds", "gauge", "seconds", "Start of the run, in Unix time.")
 	m.writeSample("conformance_run_timestamp_seconds", float64(r.Started.Unix()))
 	m.writeCounts("conformance_requirements", "Requirements by verdict.", r.Summary.Requirements)

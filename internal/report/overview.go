@@ -264,7 +264,7 @@ func (o *Overview) caveats() (all []words.Phrase) {
 // Sentence states the verdict and its scope in plain language.
 func (r *Report) Sentence() string {
 	o := r.Overview()
-	texts := []string{words.Say("verdict-of", o.Subject, r.headline(), r.grounds()).String()}
+	texts := []string{words.Say("verdict-of", o.Subject, r.withScope(r.headline()), r.grounds()).String()}
 	for _, p := range append(o.caveats(), r.scopeSentences()...) {
 		texts = append(texts, p.String())
 	}

@@ -55,6 +55,9 @@ func openPartial(path string) (*Report, error) {
 		SuiteVersion: header.SuiteVersion, Candidate: header.Candidate, Started: header.Started, Seed: header.Seed, Planned: header.Planned, Interrupted: true,
 		Expectations: header.Expectations, Selection: header.Selection, Submitter: header.Submitter, Parts: header.Parts, Ended: header.Ended, RequireComplete: header.RequireComplete,
 	}
+	if info, err := os.Stat(path); err == nil { // the run lasted at least until it saved its last result
+		run.Duration = max(0, info.ModTime().Sub(header.Started))
+	}
 	var results []result.Result
 	for i, line := range lines[1:] {
 		var r result.Result

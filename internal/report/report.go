@@ -242,6 +242,7 @@ func build(catalogue *spec.Catalogue, run Run, results []result.Result) *Report 
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: publications.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	r.Parts = countResults(run.Parts, len(results))
+	r.addInvocationTimes()
 	definitions := sync.OnceValue(catalogues.CurrentChecks)
 	for _, result := range results {
 		traffic := slices.ContainsFunc(definitions()[result.Check], func(d catalogues.Check) bool { return slices.Contains(d.Needs, spec.DataPlane) })
@@ -262,20 +263,21 @@ func sortChecks(checks []CheckVerdict) {
 	})
 }
 
-// notMetBesides are the requirements that are not met and do not decide the verdict, SHOULD before MAY. Known deviations are not among them.
-func (r *Report) notMetBesides() (all []RequirementVerdict) {
-	for _, level := range []spec.Level{spec.Should, spec.May} {
-		for _, v := range r.Requirements {
-			if v.Level == level && v.Verdict == result.NonConformant && !v.KnownDeviation {
-				all = append(all, v)
+// failedAt names the failed requirements of the given levels, other than known deviations. Below MUST, a name includes the level.
+func (r *Report) failedAt(levels ...spec.Level) (names []string) {
+	for _, level := range levels {
+		for _, v := range r.Results() {
+			switch {
+			case v.Level != level || v.Verdict != result.NonConformant || v.KnownDeviation:
+			case level == spec.Must:
+				names = append(names, string(v.ID))
+			default:
+				names = append(names, fmt.Sprintf("%s (%s)", v.ID, level))
 			}
 		}
 	}
-	return all
+	return names
 }
-
-// namedBesides bounds how many of them the verdict line names.
-const namedBesides = 3
 
 // Exit codes of `conformance run`.
 const (
@@ -305,7 +307,9 @@ func (r *Report) CutOff() int {
 }
 
 // VerdictLine is the verdict in words.
-func (r *Report) VerdictLine() string { return r.verdictLine(r.verdictOnMusts()) }
+func (r *Report) VerdictLine() string {
+	return r.verdictLine(r.withScope(verbatim(r.verdictOnMusts())).String())
+}
 
 // verdictLine adds to a verdict what else a reader must know of the run.
 func (r *Report) verdictLine(line string) string {
@@ -324,12 +328,10 @@ func (r *Report) verdictLine(line string) string {
 	if n := len(r.Ended) - 1; n > 0 {
 		line += fmt.Sprintf(", and %d more", n)
 	}
-	besides := r.notMetBesides()
-	for i, v := range besides[:min(len(besides), namedBesides)] {
-		line += [...]string{"; also failed: ", ", "}[min(i, 1)] + fmt.Sprintf("%s (%s)", v.ID, v.Level)
-	}
-	if n := len(besides) - namedBesides; n > 0 {
-		line += fmt.Sprintf(" and %d more", n)
+	if musts := r.failedAt(spec.Must); len(musts) > 0 {
+		line += fmt.Sprintf("; %s failed: %s", counted(len(musts), "MUST requirement"), shortList(musts, maxSummaryIDs))
+	} else if others := r.failedAt(spec.Should, spec.May); len(others) > 0 {
+		line += "; also failed: " + shortList(others, maxSummaryIDs)
 	}
 	return visible(line)
 }

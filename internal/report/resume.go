@@ -15,6 +15,8 @@ import (
 // Invocation is one execution of the program in a run that can be resumed.
 type Invocation struct {
 	Started time.Time `json:"started"`
+	// Seconds is how long it ran.
+	Seconds float64 `json:"seconds,omitempty"`
 	// Results is the number of the report's results that came from this invocation.
 	Results int `json:"results"`
 	// Program is the digest of the binary, and Cluster the identity of the cluster.
@@ -32,6 +34,24 @@ func countResults(parts []Invocation, results int) []Invocation {
 		results -= parts[i].Results
 	}
 	return parts
+}
+
+// addInvocationTimes records the duration of this invocation, and makes r.Seconds the total of all.
+func (r *Report) addInvocationTimes() {
+	if n := len(r.Parts); n > 0 {
+		r.Parts[n-1].Seconds = r.Seconds
+		for _, earlier := range r.Parts[:n-1] {
+			r.Seconds += earlier.Seconds
+		}
+	}
+}
+
+// TotalSeconds is the duration of the whole run. If the invocations of a resumed run did not record theirs, it includes the pauses.
+func (r *Report) TotalSeconds() float64 {
+	if n := len(r.Parts); n > 1 && r.Parts[n-1].Seconds == 0 {
+		return r.Seconds + max(0, r.Started.Sub(r.Parts[0].Started).Seconds())
+	}
+	return r.Seconds
 }
 
 // Resume sets up the given run to continue this report's run, and returns the results to keep: every complete pass and every failure. It

@@ -40,10 +40,10 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 		code         int
 		line         string
 	}{
-		"all":                                {passes, whole, Expectations{}, result.Conformant, 0, "conformant"},
+		"all":                                {passes, whole, Expectations{}, result.Conformant, 0, "conformant (allocation only)"},
 		"a part":                             {passes, part, Expectations{}, InPart, 0, "conformant in part, 1 of 3 requirements tested"},
-		"a part that fails":                  {fails, part, Expectations{}, result.NonConformant, 1, "non-conformant"},
-		"a published deviation":              {fails, whole, excused, result.Conformant, 0, "conformant except for 1 known deviation"},
+		"a part that fails":                  {fails, part, Expectations{}, result.NonConformant, 1, "non-conformant; 1 MUST requirement failed: " + string(must)},
+		"a published deviation":              {fails, whole, excused, result.Conformant, 0, "conformant except for 1 known deviation (allocation only)"},
 		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "non-conformant, as mine.yaml expects: 1 failed requirement outside the published known deviations"},
 		"an expected failure that passes":    {passes, whole, own, Unlisted, 1, "1 known deviation did not occur: update the list"},
 	} {

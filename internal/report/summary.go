@@ -214,13 +214,14 @@ func (r *Report) profileItems() (items []summaryItem) {
 			continue // the user did not select the untested profiles
 		}
 		var names []words.Phrase
+		var profiles []spec.Profile
 		for _, p := range r.Profiles {
 			if p.Verdict == v && (v == result.NonConformant || r.Selection.names(string(p.Profile))) {
-				names = append(names, r.profileNameWithCaveat(&p))
+				names, profiles = append(names, r.profileNameWithCaveat(&p)), append(profiles, p.Profile)
 			}
 		}
 		if names != nil {
-			items = append(items, summaryItem{Text: words.Say("labelled", qualifiedResult(v), joinPhrases(names))})
+			items = append(items, summaryItem{Text: words.Say("labelled", r.ScopedResult(v, profiles...), joinPhrases(names))})
 		}
 	}
 	return items
@@ -241,8 +242,8 @@ func (r *Report) profileNameWithCaveat(p *ProfileVerdict) words.Phrase {
 
 // runItems describes the run itself: its duration, seed and selection, and any outages, retries, resumptions and extra clusters.
 func (r *Report) runItems() []summaryItem {
-	all := []words.Phrase{words.Say("took", fmt.Sprintf("%.1f", r.Seconds), r.Seed)}
-	if seconds := int(r.Seconds); seconds >= 120 {
+	all := []words.Phrase{words.Say("took", fmt.Sprintf("%.1f", r.TotalSeconds()), r.Seed)}
+	if seconds := int(r.TotalSeconds()); seconds >= 120 {
 		all[0] = words.Say("took-minutes", seconds/60, seconds%60, r.Seed)
 	}
 	if r.Selection.ofShard() {

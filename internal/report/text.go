@@ -48,6 +48,13 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) { r.WriteSummaryExiting(w,
 
 // WriteSummaryExiting is like WriteSummary, for a process that exits with the given code.
 func (r *Report) WriteSummaryExiting(w io.Writer, p Palette, exitCode int) {
+	r.writeSummary(w, p, exitCode, fmt.Sprintf(" (exit code %d)", exitCode))
+}
+
+// WriteStoredSummary is like WriteSummary, for a command whose exit code is not the run's.
+func (r *Report) WriteStoredSummary(w io.Writer) { r.writeSummary(w, Palette{}, r.ExitCode(), "") }
+
+func (r *Report) writeSummary(w io.Writer, p Palette, exitCode int, suffix string) {
 	colours := map[string]string{"good": p.Green, "bad": p.Red, "unknown": p.Yellow}
 	paint := func(class, text string) string {
 		if colours[class] == "" {
@@ -70,7 +77,7 @@ func (r *Report) WriteSummaryExiting(w io.Writer, p Palette, exitCode int) {
 	if builtIn {
 		grounds += ", on the built-in reference"
 	}
-	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), r.headline().String()), grounds, exitCode)
+	fmt.Fprintf(w, "verdict: %s, %s%s\n", paint(cmp.Or(class, "unknown"), r.withScope(r.headline()).String()), grounds, suffix)
 	for _, b := range r.Behaviors() {
 		write(summaryRow{Label: b.Name, Items: []summaryItem{{Text: verbatim(b.String()), Class: b.Class}}})
 	}

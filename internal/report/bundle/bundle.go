@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"sigs.k8s.io/yaml"
@@ -34,6 +36,11 @@ type Manifest struct {
 	Catalogue string `json:"catalogue"`
 	// Reproduce is the command that makes the bundle again.
 	Reproduce string `json:"reproduce"`
+}
+
+// Command returns Reproduce without --resume, which earlier releases recorded although a new directory has nothing to resume.
+func (m *Manifest) Command() string {
+	return strings.Join(slices.DeleteFunc(strings.Split(m.Reproduce, " "), func(word string) bool { return word == "--resume" }), " ")
 }
 
 // manifestVersion is incremented when a field of the manifest changes its meaning or is removed.

@@ -19,7 +19,7 @@ import (
 // verdictPatterns maps each rendered file to a pattern that extracts the overall verdict, whichever release wrote the file.
 var verdictPatterns = map[string]*regexp.Regexp{
 	report.HTMLFile:         regexp.MustCompile(`<p class="verdict \w*"><strong[^>]*>([^<]*)<`),
-	report.MarkdownFile:     regexp.MustCompile(`\A# .*: (.*)`),
+	report.MarkdownFile:     regexp.MustCompile(`\A# .*: (.*?)(?: \(.*\))?\n`),
 	report.YAMLFile:         regexp.MustCompile(`\nverdict: (.*)`),
 	report.JUnitFile:        junitVerdictPattern,
 	report.RequirementsFile: junitVerdictPattern,

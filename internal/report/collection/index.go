@@ -68,10 +68,7 @@ func Index(all []Entry) (map[string][]byte, error) {
 		if i == 0 || r.Catalogue != all[i-1].Report.Catalogue {
 			fmt.Fprintf(b, "\n## Catalogue %s\n\n%s", catalogues.Name(r.Catalogue), tableHeader)
 		}
-		took := time.Duration(r.Seconds * float64(time.Second))
-		if len(r.Parts) > 1 { // the run was resumed
-			took += r.Started.Sub(r.Parts[0].Started)
-		}
+		took := time.Duration(r.TotalSeconds() * float64(time.Second))
 		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s) | %s | %d | %d | %d | %d | %d | %d | %s, %s | %s | %s |\n",
 			report.MarkdownText(r.Submitter.Project), report.MarkdownText(r.Submitter.Version), e.Mode,
 			r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile),

@@ -220,7 +220,7 @@ func reportRowOf(e *collection.Entry) reportRow {
 	return reportRow{
 		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: class, Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archivePath(e),
 		Own: implementationPage(e.Implementation), Counts: e.Report.ResultCounts(), Date: e.Report.Started.Format("2006-01-02"), Tier: e.Report.Candidate.Tier,
-		Suite: e.Report.SuiteVersion, Reproduce: e.Manifest.Reproduce,
+		Suite: e.Report.SuiteVersion, Reproduce: e.Manifest.Command(),
 		Suites: strings.Join(cmp.Or(e.Report.Selection, &report.Selection{}).ClaimedSuites, ", "), Overview: o,
 	}
 }
