@@ -36,6 +36,9 @@ func TestAPartialScopeStandsBesideEveryVerdict(t *testing.T) {
 	if _, verdict, _ := strings.Cut(string(files[report.HTMLFile]), `<p class="verdict`); !strings.Contains(strings.Split(verdict, "</p>")[0], "API schema only") {
 		t.Error("the verdict of the page has no scope")
 	}
+	if !strings.Contains(string(files[report.HTMLFile]), "API schema only, and only core: conformant</title>") {
+		t.Error("the title of the page has no scope")
+	}
 	if m, err := files.Manifest(); err != nil || !strings.Contains(m.Reproduce, "--seed ") {
 		t.Errorf("the command does not repeat the seed: %+v, %v", m, err)
 	}
