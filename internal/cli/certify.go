@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -28,8 +27,8 @@ func newCertify() *cobra.Command {
 		Use:   "certify --implementation FILE",
 		Short: "test everything an implementation claims, and write a certification bundle",
 		Long: `Test everything that an implementation file claims, and write a bundle as a directory and a .tar.gz archive.
-The bundle holds the reports, the implementation file, logs, versions and checksums. Placeholders replace the names and addresses
-of your cluster, and local paths. Use "conformance report verify" to verify it.
+The bundle holds the reports, the implementation file, versions and checksums. Placeholders replace your commands, local paths,
+and the names and addresses of your cluster. Use "conformance report verify" to verify it.
 
 Every check of a MUST runs; --slow adds the slow checks of other levels, and larger samples.
 A failure is a known deviation only if Kubernetes of the same release fails that check in
@@ -96,22 +95,20 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err != nil {
 		return harnessError("%w", err)
 	}
-	var log strings.Builder
 	makeRoom := owned.Bundle.SetAside
 	if f.resume {
-		earlier, _ := os.ReadFile(filepath.Join(dir, bundle.LogFile)) // a killed run leaves no log
-		log.Write(earlier)
 		makeRoom = owned.Bundle.Check
 	}
 	if err := makeRoom(filepath.Clean(dir) + ".tar.gz"); err != nil {
 		return usage("--out: %w", err)
 	}
-	runErr := f.run(ctx, io.MultiWriter(&log, out)) // write to log first, because MultiWriter stops at an error and out may be a closed pipe
+	runErr := f.run(ctx, out)
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reportWritten {
 		return runErr // nothing was tested, or a child process in the lab's network namespace has already written the bundle
 	}
 	arguments, err := f.bundle.Write(dir, anonymize.Inputs{
-		Arguments: f.Arguments, Paths: []string{f.configFile, sign}, Implementation: claim, KindConfigs: f.kind.fileContents, Log: log.String(),
+		Flags: f.flagSet, Arguments: f.forReport(f.Arguments), Paths: []string{f.configFile, sign},
+		Implementation: claim, KindConfigs: f.kind.fileContents, Out: out,
 	})
 	if err != nil {
 		return harnessError("anonymize the bundle: %w", err)

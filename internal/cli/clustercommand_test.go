@@ -154,7 +154,7 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 		create func(string) string
 		want   string
 	}{
-		"it fails":      {func(string) string { return "echo no quota >&2; exit 3" }, "cluster command: exit status 3: no quota; its logs are in "},
+		"it fails":      {func(string) string { return "echo no quota >&2; exit 3" }, "cluster command: exit status 3: ⟦no quota⟧; its logs are in "},
 		"another range": {func(s string) string { return strings.ReplaceAll(s, "{service-cidr}", "10.99.0.0/16") }, "the cluster has [10.99.0.0/16], not [10.96.0.0/24]"},
 		"no kubeconfig": {func(string) string { return "echo done" }, "it printed something else"},
 	} {

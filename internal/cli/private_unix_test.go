@@ -101,9 +101,10 @@ func TestAClusterCommandRevealsNothing(t *testing.T) {
 		if found, _ := filepath.Glob(filepath.Join(out, logs, "*", "cluster-command.log")); len(found) != 1 || !strings.Contains(stdout+stderr, "planted refuses $CLOUD and REDACTED") {
 			t.Errorf("%s: logs %v\n%s%s", command, found, stdout, stderr)
 		}
-		if strings.HasPrefix(command, "certify") {
-			expectNowhere(t, "planted", filepath.Join(out, "out"), "")
+		if err := os.RemoveAll(filepath.Join(out, logs)); err != nil {
+			t.Fatal(err)
 		}
+		expectNowhere(t, `planted refuses|up\.sh|false --password`, filepath.Join(out, "out"), "")
 	}
 }
 

@@ -138,8 +138,8 @@ func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 	defer folder.Close()
 	r := p.Undecided(cause)
 	r.Started, r.Candidate.Tier, r.Selection = time.Now(), f.Tier, &report.Selection{JUnitProperties: p.JUnitProperties}
-	r.Ended = []report.EndedProgram{{Program: "the set-up", How: cause.Error()}}
-	_, _ = redact.Record(r, redact.Credentials).WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit},
+	r.Ended = []report.EndedProgram{{Program: "the set-up", How: redact.Credentials(cause.Error())}}
+	_, _ = redact.Report(r).WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit},
 		report.Face{File: report.RequirementsFile, Render: (*report.Report).RequirementsJUnit}) // the caller reports cause, so a write error is dropped
 }
 
@@ -196,7 +196,8 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 		fmt.Fprintf(out, "warning: other flags exclude %d of the checks to rerun, for example: %v\n", n, p.Dropped[0])
 	}
 	f.setFlag("seed", p.Seed)
-	p.RerunFlags = f.optionTable.Arguments(f.flagSet, options.NoRerun)
+	p.Arguments, p.RerunFlags = f.forReport(p.Arguments), f.forReport(f.optionTable.Arguments(f.flagSet, options.NoRerun))
+	p.JUnitProperties = redact.Record(p.JUnitProperties, redact.Config)
 	return p, nil
 }
 

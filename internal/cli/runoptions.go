@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 const (
@@ -157,6 +158,21 @@ func (f *runFlags) rerunCommand(selection []string) string {
 		return commandLine(append(arguments, "--rerun", f.ReportDir))
 	}
 	return commandLine(append(arguments, selection...))
+}
+
+// forReport returns a command line as reports record it: with placeholders for the user's commands.
+func (f *runFlags) forReport(arguments []string) []string {
+	return redact.Flags(f.flagSet, arguments, func(flag *pflag.Flag, value string) string {
+		switch {
+		case flag.Name == "kube-apiserver-flag":
+			return redact.ServerFlag(value)
+		case flag.Name == "junit-property":
+			return redact.Config(value)
+		case slices.ContainsFunc(f.optionTable, func(o options.Option) bool { return o.Name == flag.Name && o.Traits&options.Shell != 0 }):
+			return redact.PlaceholderFor(flag.Name)
+		}
+		return value
+	})
 }
 
 func commandLine(arguments []string) string {

@@ -77,7 +77,7 @@ func submitToSonobuoy(results *sonobuoy.Results, out io.Writer, outcome sonobuoy
 func sonobuoyOutcome(dir string, err error) sonobuoy.Outcome {
 	code, text := report.ExitConformant, ""
 	if err != nil {
-		code, text = report.ExitUsage, redact.Credentials(err.Error())
+		code, text = report.ExitUsage, redact.Report(redact.Credentials(err.Error()))
 		if e := (*exitError)(nil); errors.As(err, &e) {
 			code = e.code
 		}

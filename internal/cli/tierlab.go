@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/run/anonymize"
 	"github.com/service-conformance/conformance/internal/run/observe"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
@@ -117,7 +118,11 @@ func (t *labTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	if components, ok := target.Candidate.(programRunner); ok {
 		target.Monitors = []pipeline.Monitor{{Name: "the lab's storage", Watch: func(ctx context.Context) error { return waitForEtcdExit(ctx, components) }}}
 		target.Annotate = func(run *report.Run) {
-			run.Ended = append(saveLogs(p.Out, components, filepath.Join(p.ReportDir, report.LogsFolder)), run.Ended...)
+			logs := filepath.Join(p.ReportDir, report.LogsFolder)
+			if p.Certificate {
+				logs = filepath.Join(anonymize.PrivateDir(p.ReportDir), tierLab)
+			}
+			run.Ended = append(saveLogs(p.Out, components, logs), run.Ended...)
 			run.Programs = programCPUTimes(target.Candidate)
 		}
 	}

@@ -150,7 +150,7 @@ func (f *Folder) Add(r *result.Result) error { return errors.Join(f.keep(r), f.w
 
 // keep writes a line that a crash leaves.
 func (f *Folder) keep(what any) error {
-	line, err := json.Marshal(redact.Record(what, redact.Credentials))
+	line, err := json.Marshal(redact.Report(what))
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ const (
 	Repeated
 	// Common options are in the short help.
 	Common
-	// Shell options are commands or arguments for other programs, which may contain secrets.
+	// Shell options are commands or arguments for other programs, which may contain secrets. Reports have placeholders for them.
 	Shell
 	// Single options keep only their last value, although a user may expect repeated flags to accumulate. Repeating the flag prints a warning.
 	Single

@@ -60,21 +60,6 @@ func shortNameCandidates(node string) (all []string) {
 	return slices.DeleteFunc(append(all, host), func(short string) bool { return len(short) >= len(node) })
 }
 
-// Abbreviations returns each part of a node's name that output can show: its short names, and the prefixes that Key says were left out.
-func Abbreviations(node string) (names, prefixes []string) {
-	names = shortNameCandidates(node)
-	for _, short := range names {
-		if prefix, found := strings.CutSuffix(node, short); found {
-			prefixes = append(prefixes, prefix)
-		}
-	}
-	const inPodName = 54 // what the name of a test pod keeps of a node name that is too long for it
-	if len(node) > inPodName {
-		names = append(names, strings.TrimRight(node[:inPodName], ".-"))
-	}
-	return names, prefixes
-}
-
 // In returns the nodes that a failure's cases and context mention. The context may be nil.
 func In(cases []verdict.Case, context *verdict.Context) (nodes []string) {
 	for _, c := range cases {

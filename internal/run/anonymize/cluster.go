@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,7 +20,6 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/internal/report/nodenames"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
@@ -90,7 +88,6 @@ func (b *Bundle) addKubeconfig(ctx context.Context, source kubeconfig.Source) (*
 	}
 	b.values.Add(pinned.Context, contextPlaceholder)
 	b.values.Add(accountPattern.FindString(pinned.Context), "ACCOUNT")
-	b.phrases = append(b.phrases, [2]string{"context " + strconv.Quote(pinned.Context), "context " + strconv.Quote(contextPlaceholder)})
 	if raw, err := (&clientcmd.ClientConfigLoadingRules{Precedence: files}).Load(); err == nil && raw.Contexts[pinned.Context] != nil {
 		b.values.Add(raw.Contexts[pinned.Context].Cluster, clusterPlaceholder)
 		b.values.Add(raw.Contexts[pinned.Context].AuthInfo, userPlaceholder)
@@ -150,7 +147,7 @@ var genericNamePattern = regexp.MustCompile(`^(localhost|(control-plane|worker|m
 
 // addNodes numbers the nodes in the order of their names, and then all addresses. The placeholders are valid names and addresses, so that a
 // reproducer script can be made from the bundle.
-func (b *Bundle) addNodes() {
+func (b *Bundle) addNodes(serviceCIDRs []netip.Prefix) {
 	others := b.addresses
 	b.addresses = nil
 	number := 0
@@ -160,30 +157,55 @@ func (b *Bundle) addNodes() {
 			number++
 			placeholder = fmt.Sprintf("node-%d", number)
 		}
-		aliases, prefixes := nodenames.Abbreviations(node)
-		for _, host := range slices.Concat([]string{node}, b.nodes[node], aliases) {
-			b.addHost(host, placeholder)
-		}
-		for _, prefix := range prefixes {
-			b.values.Add(strconv.Quote(prefix), strconv.Quote(clusterPlaceholder+"-"))
+		for _, host := range append(formsOf(node), b.nodes[node]...) {
+			switch _, err := netip.ParseAddr(host); {
+			case err == nil:
+				b.addresses = append(b.addresses, host)
+			case genericNamePattern.MatchString(host):
+				b.addInRequests(host, host)
+			default:
+				b.addInRequests(host, placeholder)
+			}
 		}
 	}
-	b.addAddresses(append(b.addresses, others...))
+	b.addAddresses(append(b.addresses, others...), serviceCIDRs)
+}
+
+// addInRequests registers a value that checks write. Its placeholder must be valid there, so it wins over that of a context of the same name.
+func (b *Bundle) addInRequests(value, placeholder string) {
+	if !b.inRequests[value] {
+		b.inRequests[value] = true
+		b.values.Keep(value, func(other string) bool { return other == value })
+		b.values.Add(value, placeholder)
+	}
+}
+
+// formsOf returns the name of a node, its host name, and what the name of a test pod keeps of it if it is too long.
+func formsOf(node string) []string {
+	const inPodName = 54
+	forms := []string{node, strings.TrimRight(node[:min(len(node), inPodName)], ".-")}
+	if _, err := netip.ParseAddr(node); err != nil {
+		host, _, _ := strings.Cut(node, ".")
+		forms = append(forms, host)
+	}
+	return forms
 }
 
 // addAddresses takes the placeholders from 240.0.0.0/4, which is reserved, and from 3fff::/20, which is for documentation. Checks use neither.
-func (b *Bundle) addAddresses(addresses []string) {
+// A cluster IP stays, such as the one at which a pod reaches the API server.
+func (b *Bundle) addAddresses(addresses []string, serviceCIDRs []netip.Prefix) {
 	last := map[bool]netip.Addr{true: netip.MustParseAddr("240.0.0.0"), false: netip.MustParseAddr("3fff::")}
 	seen := map[netip.Addr]bool{}
 	for _, text := range addresses {
 		a, err := netip.ParseAddr(text)
-		if err != nil || a.IsLoopback() || a.IsUnspecified() || seen[a] {
+		if err != nil || a.IsLoopback() || a.IsUnspecified() || seen[a] ||
+			slices.ContainsFunc(serviceCIDRs, func(p netip.Prefix) bool { return p.Contains(a) }) {
 			continue
 		}
 		placeholder := last[a.Is4()].Next()
 		seen[a], last[a.Is4()] = true, placeholder
 		dashed := strings.NewReplacer(".", "-", ":", "-").Replace // as in the DNS name of an endpoint
-		b.values.Add(a.String(), placeholder.String())
-		b.values.Add(dashed(a.String()), dashed(placeholder.String()))
+		b.addInRequests(a.String(), placeholder.String())
+		b.addInRequests(dashed(a.String()), dashed(placeholder.String()))
 	}
 }

@@ -316,7 +316,7 @@ func (r *Run) clusterReportDir(i int) string { return filepath.Join(r.ReportDir,
 
 func (r *Run) logsDir(i int) string {
 	if r.Bundle != nil {
-		return filepath.Join(filepath.Clean(r.ReportDir)+"-logs", r.clusterName(i))
+		return filepath.Join(anonymize.PrivateDir(r.ReportDir), r.clusterName(i))
 	}
 	return filepath.Join(r.ReportDir, "logs", r.clusterName(i))
 }

@@ -154,7 +154,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 			result = merged
 		}
 	}
-	result = redact.Record(result, redact.Credentials)
+	result = redact.Report(result)
 	writeErr := p.Finish(folder, result, err != nil && ctx.Err() == nil)
 	if writeErr == nil && target.Reported != nil {
 		writeErr = target.Reported()
@@ -177,7 +177,7 @@ func (p *Plan) abortBeforeChecks(ctx context.Context, cause error) (*report.Repo
 	default:
 		return nil, cause
 	}
-	result = redact.Record(result, redact.Credentials)
+	result = redact.Report(result)
 	folder, err := p.openReportDir()
 	if err == nil {
 		err = p.Finish(folder, result, false)

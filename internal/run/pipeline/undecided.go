@@ -6,6 +6,7 @@ import (
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // Undecided returns the report of a run that could not start. Every check is inconclusive, and has the same name as in a normal run.
@@ -21,6 +22,7 @@ func (p *Plan) Undecided(cause error) *report.Report {
 // it would have run on, which is part of its JUnit name. If knownCIDR is false, a check that would have used the cluster's CIDR gets a single result without one.
 func Undecided(checks iter.Seq2[*harness.Declaration, string], knownCIDR bool, reason string) *report.Report {
 	var results []result.Result
+	reason = redact.Credentials(reason)
 	for d, cidr := range checks {
 		if fixed, _ := d.Ranges(); !fixed && !knownCIDR {
 			cidr = ""

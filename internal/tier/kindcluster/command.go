@@ -157,7 +157,7 @@ func (c *Command) Destroy(ctx context.Context) error {
 		return nil
 	}
 	if err := c.run(ctx, c.Teardown, nil); err != nil {
-		return fmt.Errorf("teardown command `%s`: %w%s", redact.Credentials(c.ByHand()), cmp.Or(ctx.Err(), err), c.logTail())
+		return fmt.Errorf("teardown command %s: %w%s", redact.Unpublished(redact.Credentials(c.ByHand())), cmp.Or(ctx.Err(), err), c.logTail())
 	}
 	return os.Remove(c.filePath(teardownRecordSuffix))
 }
@@ -209,7 +209,7 @@ func runShellCommand(ctx context.Context, line, dir, kubeconfig string, log, out
 func (c *Command) logTail() string {
 	text, _ := os.ReadFile(c.filePath(".log")) // a missing log counts as empty
 	if last := lastErrorLines(string(text)); last != "" {
-		return ": " + last
+		return ": " + redact.Unpublished(last)
 	}
 	return ""
 }

@@ -112,7 +112,7 @@ func TestCommandThatFailsIsTornDown(t *testing.T) {
 		validate func(context.Context, string) error
 		want     string
 	}{
-		"exit code":         {"echo one >&2; echo no quota >&2; exit 3", acceptAnyCluster, "cluster command: exit status 3: no quota; its logs are in "},
+		"exit code":         {"echo one >&2; echo no quota >&2; exit 3", acceptAnyCluster, "cluster command: exit status 3: ⟦no quota⟧; its logs are in "},
 		"no such program":   {"conformance-no-such-program", acceptAnyCluster, "exit status 127: "},
 		"nothing printed":   {"echo all went well >&2", acceptAnyCluster, "it printed nothing: all went well"},
 		"a progress report": {"echo making; cat $D/kc", acceptAnyCluster, "it printed something else"},

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 const (
@@ -41,7 +43,7 @@ func runSetupCommand(ctx context.Context, line, name, kubeconfig, logDir string)
 	}
 	text, _ := os.ReadFile(path) // a missing log counts as empty
 	if last := lastErrorLines(string(text)); last != "" {
-		return fmt.Errorf("setup command `%s`: %w: %s", line, err, last)
+		return fmt.Errorf("setup command %s: %w: %s", redact.Unpublished(line), err, redact.Unpublished(last))
 	}
-	return fmt.Errorf("setup command `%s`: %w", line, err)
+	return fmt.Errorf("setup command %s: %w", redact.Unpublished(line), err)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/util/redact"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -50,7 +51,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	}
 	d.Capabilities = append(d.Capabilities, spec.OwnNodes)
 	if l.Proxy.Command != "" {
-		d.Components["proxy"] = l.Proxy.Command
+		d.Components["proxy"] = redact.PlaceholderFor("proxy-command")
 		return // the capabilities and declarations of a custom proxy are unknown
 	}
 	d.DataPlane = candidate.Implementation{Name: "kube-proxy", Version: l.Binaries.Version}

@@ -24,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/util/certificates"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // Options configure a lab.
@@ -194,17 +195,17 @@ func (l *Lab) Describe() candidate.Description {
 	if l.noDataPlaneReason == nil {
 		l.describeDataPlane(&d)
 	}
-	if c := l.Binaries.Servers.EtcdCommand; c != "" {
-		d.Components["storage"] = c
+	if l.Binaries.Servers.EtcdCommand != "" {
+		d.Components["storage"] = redact.PlaceholderFor("etcd-command")
 	}
-	if c := l.Binaries.Servers.APIServerCommand; c != "" {
-		d.Components["kube-apiserver"] = c
+	if l.Binaries.Servers.APIServerCommand != "" {
+		d.Components["kube-apiserver"] = redact.PlaceholderFor("kube-apiserver-command")
 	}
 	if l.Binaries.Servers.Replaced() {
 		d.Admission = &environment.Admission{}
 	}
 	if f := l.Binaries.Servers.APIServerFlags; len(f) > 0 {
-		d.Components["kube-apiserver flags"] = strings.Join(f, " ")
+		d.Components["kube-apiserver flags"] = strings.Join(redact.Record(f, redact.ServerFlag), " ")
 	}
 	if v := l.Binaries.EtcdVersion; v != "" {
 		d.Components["etcd"] = strings.TrimPrefix(v, "v")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -16,32 +17,51 @@ import (
 // Placeholder stands for a credential, or for another value that must not be shown.
 const Placeholder = "REDACTED"
 
-// secrets holds the credentials that this process has been given. They are process-wide, because any message can quote one.
-var secrets = struct {
-	sync.RWMutex
-	Table
-}{Table: Table{InWords: true}}
-
-func add(value, placeholder string) {
-	secrets.Lock()
-	defer secrets.Unlock()
-	secrets.Add(value, placeholder)
+// A registry holds credentials. Registries are process-wide, because any message can quote one.
+type registry struct {
+	mu    sync.RWMutex
+	table Table
 }
 
-// wordPattern matches a value that could be a word or a number in any message, such as the password "postgres".
+var (
+	// given holds the credentials that this process uses or inherits, which a server's error can quote.
+	given = registry{table: Table{InWords: true}}
+	// guessed holds what looks like a credential in a user's command. Reports are not searched for these, because they hold no command.
+	guessed = registry{table: Table{InWords: true}}
+)
+
+func (r *registry) add(value, placeholder string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.table.Add(value, placeholder)
+}
+
+func (r *registry) replace(text string) string {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.table.Replace(text)
+}
+
 var wordPattern = regexp.MustCompile(`^(.{0,7}|[a-z]{0,15})$`)
 
+// IsWord reports whether a value could be a word or a number in any message, such as the password "postgres".
+func IsWord(value string) bool { return wordPattern.MatchString(strings.TrimSpace(value)) }
+
 // Secret registers credentials. One that looks like a word is removed only where a pattern shows it to be a credential.
-func Secret(values ...string) {
+func Secret(values ...string) { given.addSecrets(values...) }
+
+func (r *registry) addSecrets(values ...string) {
 	for _, value := range values {
-		if !wordPattern.MatchString(strings.TrimSpace(value)) {
-			add(value, Placeholder)
+		if !IsWord(value) {
+			r.add(value, Placeholder)
 		}
 	}
 }
 
 // SecretInURL registers the user name and password of a URL, which may be malformed or lack a scheme.
-func SecretInURL(address string) {
+func SecretInURL(address string) { given.addURL(address) }
+
+func (r *registry) addURL(address string) {
 	user, _, ok := strings.CutLast(address, "@")
 	if !ok {
 		return
@@ -50,9 +70,9 @@ func SecretInURL(address string) {
 		user = rest
 	}
 	if _, password, found := strings.Cut(user, ":"); found {
-		add(user+"@", Placeholder+"@")
+		r.add(user+"@", Placeholder+"@")
 		unescaped, _ := url.PathUnescape(password) // empty if it is malformed
-		Secret(password, unescaped)
+		r.addSecrets(password, unescaped)
 	}
 }
 
@@ -61,8 +81,9 @@ const sensitiveName = `(?:(?i:token|secret|passw(?:or)?d|passphrase|credentials?
 
 var (
 	credentialVariablePattern = regexp.MustCompile(sensitiveName + `$`)
-	// assignmentPattern matches a credential after its name in a command, TOML, JSON, YAML or a Go struct. One of its groups is the value.
-	assignmentPattern = regexp.MustCompile(`(?:(?:` + sensitiveName + `|KEY)(?:\\*"?[ \t]*=[ \t]*|\\*"[ \t]*:[ \t]*)|(?:Password|Token|Auth):\b|^[\s-]*[\w-]*` + sensitiveName + `: +|` +
+	// assignmentPattern matches a credential after its name in a command, a header, TOML, JSON, YAML or a Go struct. One of its groups is the value.
+	assignmentPattern = regexp.MustCompile(`(?:(?:` + sensitiveName + `|KEY)(?:\\*"?[ \t]*=[ \t]*|\\*"[ \t]*:[ \t]*)|(?:Password|Token|Auth):\b|^[\s<>-]*[\w-]*` + sensitiveName + `: +|` +
+		`(?:-H|--header)[ =]*["']?[\w-]*` + sensitiveName + `: *|` +
 		`--[\w-]*(?:` + sensitiveName + `|key) +|(?i:authorization\W+(?:basic|bearer|token) +)|\s(?:-u|--user) +[^\s:]+:|\blogin .*-p +)` +
 		`(?:\\+"(.*?)\\+"|"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\s"',;&|)}\\]+))`)
 	// assignmentHints are in each line that assignmentPattern matches. To look for them is much faster.
@@ -94,18 +115,27 @@ func replaceAssignments(text string, replace func(before, value string) string) 
 	return b.String()
 }
 
-// SecretsIn registers the credentials that are written out in a shell command or a configuration file. A path, or a value that a shell expands, is none.
+// SecretsIn keeps the credentials that are written out in a shell command or a configuration file off the terminal and out of logs.
 func SecretsIn(text string) {
 	replaceAssignments(text, func(before, value string) string {
-		if !strings.ContainsAny(value[:1], "$`/~{") {
-			add(before+value, strings.TrimLeft(before, " \t")+Placeholder)
-			Secret(value)
+		if !isReference(value, strings.HasSuffix(before, "'")) {
+			guessed.add(before+value, strings.TrimLeft(before, " \t")+Placeholder)
+			guessed.addSecrets(value)
 		}
 		return value
 	})
 	for _, address := range urlUserPattern.FindAllString(text, -1) {
-		SecretInURL(address)
+		guessed.addURL(address)
 	}
+}
+
+// isReference reports whether a word of a command only says where a credential is: it names a file, or is expanded.
+func isReference(value string, singleQuoted bool) bool {
+	if value[0] == '/' {
+		_, err := os.Stat(value)
+		return err == nil
+	}
+	return value[0] == '{' || !singleQuoted && strings.ContainsAny(value[:1], "$`~")
 }
 
 var readEnvironment = sync.OnceFunc(func() {
@@ -121,11 +151,11 @@ var readEnvironment = sync.OnceFunc(func() {
 
 // Credentials removes from text the registered credentials, the values of environment variables that are named like credentials, bearer tokens and
 // the user information of URLs.
-func Credentials(text string) string {
+func Credentials(text string) string { return withoutGiven(guessed.replace(text)) }
+
+func withoutGiven(text string) string {
 	readEnvironment()
-	secrets.RLock()
-	text = secrets.Replace(text)
-	secrets.RUnlock()
+	text = given.replace(text)
 	if strings.Contains(text, "@") {
 		text = urlUserPattern.ReplaceAllString(text, "://"+Placeholder+"@")
 	}
@@ -141,15 +171,28 @@ func Config(text string) string {
 }
 
 // Log is Config for the output of another program. A script that traces itself prints whichever variables it uses, so Log also replaces the value of
-// each environment variable by its name, unless it is a word, a phrase or a path.
+// each environment variable by its name, unless it is a word, a phrase, a path or an address.
 func Log(text string) string {
 	variables := Table{InWords: true}
 	for _, variable := range os.Environ() {
-		if name, value, _ := strings.Cut(variable, "="); !wordPattern.MatchString(value) && !filepath.IsAbs(value) && !strings.Contains(value, " ") {
+		name, value, _ := strings.Cut(variable, "=")
+		if !IsWord(value) && !filepath.IsAbs(value) && !strings.Contains(value, " ") && !isAddresses(value) {
 			variables.Add(value, "$"+name)
 		}
 	}
 	return variables.Replace(Config(text))
+}
+
+// isAddresses reports whether a value is a comma-separated list of IP addresses, with or without ports, or of CIDRs.
+func isAddresses(value string) bool {
+	for part := range strings.SplitSeq(value, ",") {
+		_, noAddress := netip.ParseAddr(part)
+		_, noPort := netip.ParseAddrPort(part)
+		if _, noCIDR := netip.ParsePrefix(part); noAddress != nil && noPort != nil && noCIDR != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // LogFiles applies Log to a file, or to each file below a directory. A missing path is no error.

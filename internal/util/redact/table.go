@@ -1,5 +1,5 @@
-// Package redact replaces private values in text and in records. Credentials and Log remove credentials from the output of any run. Table and
-// Record are the means, which also anonymize a bundle.
+// Package redact replaces private values in text and in records. Credentials and Log remove credentials from the terminal and from logs.
+// Report keeps them, and the user's commands, out of reports. Table and Record are the means, which also anonymize a bundle.
 package redact
 
 import (
@@ -19,7 +19,8 @@ type Table struct {
 	byStart map[string][]entry // keyed by the first minLength bytes; the longest value comes first
 }
 
-type entry struct{ value, placeholder string }
+// An entry is one spelling of an original value.
+type entry struct{ original, value, placeholder string }
 
 // minLength is the length of the shortest value that a Table replaces.
 const minLength = 3
@@ -42,7 +43,7 @@ func (t *Table) Add(value, placeholder string) {
 		t.byStart = map[string][]entry{}
 	}
 	for _, spell := range spellings {
-		e := entry{spell(value), spell(placeholder)}
+		e := entry{value, spell(value), spell(placeholder)}
 		start := e.value[:minLength]
 		if i, found := slices.BinarySearchFunc(t.byStart[start], e, func(a, b entry) int { return strings.Compare(b.value, a.value) }); !found {
 			t.byStart[start] = slices.Insert(t.byStart[start], i, e)
@@ -50,11 +51,14 @@ func (t *Table) Add(value, placeholder string) {
 	}
 }
 
-// Keep removes from the table each value that occurs in public. Such a value reveals nothing, and to replace it would garble unrelated text.
-func (t *Table) Keep(public string) {
+// Keep removes from the table each eligible value that occurs in public. Such a value reveals nothing, and to replace it would garble
+// unrelated text.
+func (t *Table) Keep(public string, eligible func(value string) bool) {
 	for i := range len(public) - minLength + 1 {
 		if start := public[i : i+minLength]; t.byStart[start] != nil {
-			t.byStart[start] = slices.DeleteFunc(t.byStart[start], func(e entry) bool { return t.matchEnd(public, i, e.value) > 0 })
+			t.byStart[start] = slices.DeleteFunc(t.byStart[start], func(e entry) bool {
+				return t.matchEnd(public, i, e.value) > 0 && eligible(e.original)
+			})
 		}
 	}
 }

@@ -256,7 +256,7 @@ func (s *APIServer) pollUntil(ctx context.Context, condition func(context.Contex
 			if !p.Alive() {
 				return p.StartError()
 			}
-			return fmt.Errorf("wait for kube-apiserver: %w (last response: %w; its log ends with: %s)", context.Cause(ctx), last, process.LogTail(p.Log, 3))
+			return fmt.Errorf("wait for kube-apiserver: %w (last response: %w; its log ends with: %s)", context.Cause(ctx), last, p.LogTail(3))
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

@@ -202,7 +202,7 @@ func (n *Node) proxyState() candidate.ProxyState {
 	if proxy == nil {
 		return candidate.ProxyState{}
 	}
-	return candidate.ProxyState{Running: proxy.Alive(), Log: process.LogTail(proxy.Log, 5)}
+	return candidate.ProxyState{Running: proxy.Alive(), Log: proxy.LogTail(5)}
 }
 
 // WaitUntilItServes waits until kube-proxy is healthy or, for a custom proxy, until the proxy-ready command succeeds.
@@ -233,7 +233,7 @@ func (n *Node) waitForHealthEndpoint(ctx context.Context) error {
 		case <-n.proxy.Done:
 			return fmt.Errorf("%s: %w", n.Name, n.proxy.DiedError())
 		case <-ctx.Done():
-			return fmt.Errorf("wait for kube-proxy on %s: %w; its log ends with: %s", n.Name, context.Cause(ctx), process.LogTail(n.proxy.Log, 3))
+			return fmt.Errorf("wait for kube-proxy on %s: %w; its log ends with: %s", n.Name, context.Cause(ctx), n.proxy.LogTail(3))
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -270,7 +270,7 @@ func (n *Node) WaitFirstSync(ctx context.Context) error {
 		case <-n.proxy.Done:
 			return fmt.Errorf("%s: %w", n.Name, n.proxy.DiedError())
 		case <-ctx.Done():
-			return fmt.Errorf("wait for kube-proxy on %s: %w; its log ends with: %s", n.Name, context.Cause(ctx), process.LogTail(n.proxy.Log, 3))
+			return fmt.Errorf("wait for kube-proxy on %s: %w; its log ends with: %s", n.Name, context.Cause(ctx), n.proxy.LogTail(3))
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/util/processgroup"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // readyAttemptTimeout limits one run of the proxy-ready command, and tearDownTimeout one run of a teardown command.
@@ -39,6 +40,9 @@ func (n *Node) runCustomCommand(ctx context.Context, command string) error {
 	return cmd.Wait()
 }
 
+// commandOutput returns the end of what custom commands have printed, for an error.
+func (n *Node) commandOutput() string { return redact.Unpublished(process.LogTail(n.File(".log"), 3)) }
+
 func (n *Node) runSetupCommand(ctx context.Context) error {
 	if n.cluster.parts.Proxy.Setup == "" {
 		return nil
@@ -46,7 +50,7 @@ func (n *Node) runSetupCommand(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("did not finish within %s", controlplane.StartTimeout))
 	defer cancel()
 	if err := n.runCustomCommand(ctx, n.cluster.parts.Proxy.Setup); err != nil {
-		return fmt.Errorf("node-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), process.LogTail(n.File(".log"), 3))
+		return fmt.Errorf("node-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), n.commandOutput())
 	}
 	n.setupDone = true
 	return nil
@@ -61,7 +65,7 @@ func (n *Node) runTeardownCommand() {
 	ctx, cancel := context.WithTimeout(context.Background(), tearDownTimeout)
 	defer cancel()
 	if err := n.runCustomCommand(ctx, n.cluster.parts.Proxy.Teardown); err != nil {
-		fmt.Fprintf(os.Stderr, "node-teardown command on %s: %v; its log ends with: %s\n", n.Name, err, process.LogTail(n.File(".log"), 3))
+		fmt.Fprintf(os.Stderr, "node-teardown command on %s: %v; its log ends with: %s\n", n.Name, err, n.commandOutput())
 	}
 }
 
@@ -83,7 +87,7 @@ func (n *Node) waitForReadyCommand(ctx context.Context) error {
 		case <-n.proxy.Done:
 			return fmt.Errorf("%s: %w", n.Name, n.proxy.DiedError())
 		case <-ctx.Done():
-			return fmt.Errorf("wait for the proxy on %s: %w (last error: %w); its log ends with: %s", n.Name, context.Cause(ctx), err, process.LogTail(n.proxy.Log, 3))
+			return fmt.Errorf("wait for the proxy on %s: %w (last error: %w); its log ends with: %s", n.Name, context.Cause(ctx), err, n.proxy.LogTail(3))
 		case <-time.After(readyPollInterval):
 		}
 	}
@@ -98,7 +102,7 @@ func (n *Node) setUpPod(p *pod) (bool, error) {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), controlplane.StartTimeout, fmt.Errorf("did not finish within %s", controlplane.StartTimeout))
 	defer cancel()
 	if err := n.runCustomCommand(ctx, p.expandPlaceholders(command)); err != nil {
-		return false, fmt.Errorf("pod-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), process.LogTail(n.File(".log"), 3))
+		return false, fmt.Errorf("pod-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), n.commandOutput())
 	}
 	return true, nil
 }
@@ -112,7 +116,7 @@ func (n *Node) tearDownPod(p *pod) {
 	ctx, cancel := context.WithTimeout(context.Background(), tearDownTimeout)
 	defer cancel()
 	if err := n.runCustomCommand(ctx, p.expandPlaceholders(command)); err != nil {
-		fmt.Fprintf(os.Stderr, "pod-teardown command on %s: %v; its log ends with: %s\n", n.Name, err, process.LogTail(n.File(".log"), 3))
+		fmt.Fprintf(os.Stderr, "pod-teardown command on %s: %v; its log ends with: %s\n", n.Name, err, n.commandOutput())
 	}
 }
 

@@ -156,9 +156,9 @@ func (p *Process) hasCrashed() bool {
 // DiedError describes an unexpected exit, with the end of the log.
 func (p *Process) DiedError() error {
 	if !p.Alive() && p.exitErr != nil {
-		return fmt.Errorf("%s exited: %w; its log ends with: %s", p.Name, p.exitErr, LogTail(p.Log, 3))
+		return fmt.Errorf("%s exited: %w; its log ends with: %s", p.Name, p.exitErr, p.LogTail(3))
 	}
-	return fmt.Errorf("%s exited; its log ends with: %s", p.Name, LogTail(p.Log, 3))
+	return fmt.Errorf("%s exited; its log ends with: %s", p.Name, p.LogTail(3))
 }
 
 // StartError is like DiedError, for a server that never became ready. If the log shows a port in use or a rejected feature gate, it wraps ErrPortTaken or
@@ -178,6 +178,14 @@ func (p *Process) StartError() error {
 		}
 	}
 	return err
+}
+
+// LogTail returns the end of the process's log. That of a user's command is left out of reports.
+func (p *Process) LogTail(lines int) string {
+	if p.Foreign {
+		return redact.Unpublished(LogTail(p.Log, lines))
+	}
+	return LogTail(p.Log, lines)
 }
 
 // LogTail returns the last error lines of a log, or its last lines if it has no errors, joined into one line.

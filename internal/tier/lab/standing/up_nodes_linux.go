@@ -1,6 +1,7 @@
 package standing
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -232,7 +233,8 @@ func startLabInDaemon(ctx context.Context, job *daemonConfig) (*daemonReply, *la
 
 	run := &Running{
 		Version: l.Binaries.Version, URL: job.URL, NodePorts: r.NodePorts.String(), Dir: l.Dir.Path, Kubeconfig: l.Dir.File("kubeconfig"),
-		Network: own, Servers: []process.Identity{process.Self()}, ServiceCIDRs: r.List(), Path: w.Path, NodesKubeconfig: w.Kubeconfig, Proxy: l.Describe().Components["proxy"],
+		Network: own, Servers: []process.Identity{process.Self()}, ServiceCIDRs: r.List(), Path: w.Path, NodesKubeconfig: w.Kubeconfig,
+		Proxy: cmp.Or(l.Proxy.Command, l.Describe().Components["proxy"]),
 	}
 	for _, p := range []*process.Process{l.Etcd.Process, w.Server.Process, w.Controllers.Process(), w.Balancers} {
 		if p != nil {
