@@ -92,7 +92,7 @@ func TestCommandTellsWhatItCannotDo(t *testing.T) {
 		}, "does not accept a configuration file"},
 		"it fails": {func() (string, error) {
 			return e2e.NewCommand(kindcluster.Command{Name: "a", Create: "echo no quota >&2; exit 3"}).Create(t.Context())
-		}, "exit status 3: no quota; its logs are in "},
+		}, "exit status 3: ⟦no quota⟧; its logs are in "},
 		"another range": {func() (string, error) {
 			return e2e.NewCommand(kindcluster.Command{Name: "a", ServiceCIDR: "10.97.0.0/24", Create: "cat " + reference, Teardown: "true"}).Create(t.Context())
 		}, "the cluster has [10.96.0.0/24], not [10.97.0.0/24]"},

@@ -20,6 +20,7 @@ import (
 
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
+	"github.com/service-conformance/conformance/internal/util/redact"
 )
 
 // clusterFixture is a fixture for --cluster-command. Its clusters are reference API servers that keep their files in dir.
@@ -166,7 +167,7 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 				t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 			}
 			for _, checked := range m.readReport().Checks {
-				if !strings.HasPrefix(checked.Reason, "no cluster: ") || !strings.Contains(checked.Reason, c.want) || strings.Contains(checked.Reason, "\n") {
+				if !strings.HasPrefix(checked.Reason, "no cluster: ") || !strings.Contains(checked.Reason, redact.Report(c.want)) || strings.Contains(checked.Reason, "\n") {
 					t.Errorf("a check is %s: %q", checked.Verdict, checked.Reason)
 				}
 			}

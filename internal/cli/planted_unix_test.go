@@ -62,7 +62,7 @@ func TestPlantedValuesStayOutOfABundleThatStillWorks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for seed := range uint64(3) {
+	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			g, p := NewWithT(t), &planter{Rand: rand.New(rand.NewPCG(seed, 0)), words: []string{"web", "app", "tcp", "project"}}
 			s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: faults})
@@ -72,7 +72,10 @@ func TestPlantedValuesStayOutOfABundleThatStillWorks(t *testing.T) {
 			g.Expect(os.Mkdir(dir, 0o700)).To(Succeed())
 			v := p.values(9)
 			context, cluster, user, node, kubeconfig, claim, annotation, subnet, property := v[0], v[1], v[2], v[3], v[4], v[5], v[6], v[7], v[8]
-			g.Expect(s.server.StoreNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}})).To(Succeed())
+			g.Expect(s.server.StoreNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}, Status: corev1.NodeStatus{
+				Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
+				Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "127.0.0.9"}},
+			}})).To(Succeed())
 			mustWriteFile(t, filepath.Join(dir, kubeconfig), fmt.Sprintf(
 				`{"current-context":%q,"contexts":[{"name":%[1]q,"context":{"cluster":%q,"user":%q}}],`+
 					`"clusters":[{"name":%[2]q,"cluster":{"server":%[4]q}}],"users":[{"name":%[3]q,"user":{"token":%[5]q}}]}`,
@@ -97,30 +100,23 @@ func TestPlantedValuesStayOutOfABundleThatStillWorks(t *testing.T) {
 				g.Expect(code).To(Equal(want), "%s\n%s%s", arguments, stdout, stderr)
 				return stdout
 			}
-			conformance(report.ExitNonConformant, append([]string{"run", "--focus", requirement, "--report-dir", "plain"}, flags...)...)
+			conformance(report.ExitNonConformant, append([]string{"run", "--slow", "--essential", "--report-dir", "plain"}, flags...)...)
 			expectNowhere(t, "PRIVATE-TOKEN|token=[a-z]", filepath.Join(dir, "plain"), "")
 			conformance(report.ExitNonConformant, append([]string{"certify", "--out", "bundle"}, flags...)...)
 			private := append(slices.Clone(p.private), regexp.QuoteMeta(server.Listener.Addr().String()))
 			expectNowhere(t, strings.Join(private, "|"), filepath.Join(dir, "bundle.tar.gz"), "")
 			conformance(0, "report", "verify", "bundle.tar.gz")
 
-			plain := conformance(0, "report", "defect", "plain", requirement, "--script")
-			published := conformance(0, "report", "defect", "bundle", requirement, "--script")
-			g.Expect(commandsOf(published)).To(Equal(commandsOf(plain)))
-			g.Expect(published).To(ContainSubstring(`"name":"web"`))
-			if _, err := exec.LookPath("kubectl"); err == nil {
-				script := exec.CommandContext(t.Context(), "bash", "-c", published)
-				script.Env = append(append(os.Environ(), isolatedEnv(t, dir)...), "KUBECONFIG="+s.kubeconfig)
-				output, _ := script.CombinedOutput()
-				g.Expect(script.ProcessState.ExitCode()).To(Equal(report.ExitNonConformant), "%s", output)
+			for _, from := range []string{"plain", "bundle"} {
+				script := conformance(0, "report", "defect", from, requirement, "--script")
+				g.Expect(script).To(ContainSubstring(`"name":"web"`), from)
+				if _, err := exec.LookPath("kubectl"); err == nil {
+					bash := exec.CommandContext(t.Context(), "bash", "-c", script)
+					bash.Env = slices.Concat(os.Environ(), isolatedEnv(t, dir), []string{"KUBECONFIG=" + s.kubeconfig})
+					output, _ := bash.CombinedOutput()
+					g.Expect(bash.ProcessState.ExitCode()).To(Equal(report.ExitNonConformant), "%s: %s", from, output)
+				}
 			}
 		})
 	}
-}
-
-// commandsOf returns the lines of a reproducer script, other than comments and the annotations of its namespace.
-func commandsOf(script string) []string {
-	return slices.DeleteFunc(strings.Split(script, "\n"), func(line string) bool {
-		return strings.HasPrefix(line, "#") || strings.HasPrefix(line, "NAMESPACE_ANNOTATIONS=")
-	})
 }

@@ -114,7 +114,7 @@ func TestCommandThatFailsIsTornDown(t *testing.T) {
 	}{
 		"exit code":         {"echo one >&2; echo no quota >&2; exit 3", acceptAnyCluster, "cluster command: exit status 3: ⟦no quota⟧; its logs are in "},
 		"no such program":   {"conformance-no-such-program", acceptAnyCluster, "exit status 127: "},
-		"nothing printed":   {"echo all went well >&2", acceptAnyCluster, "it printed nothing: all went well"},
+		"nothing printed":   {"echo all went well >&2", acceptAnyCluster, "it printed nothing: ⟦all went well⟧"},
 		"a progress report": {"echo making; cat $D/kc", acceptAnyCluster, "it printed something else"},
 		"a path":            {"echo $D/kc", acceptAnyCluster, "it printed something else"},
 		"cluster misfits":   {"cat $D/kc", func(context.Context, string) error { return misfit }, "another range"},
@@ -188,7 +188,7 @@ func TestTheNextStartTearsDownWhatIsLeft(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	if err := made.Delete(t.Context()); err == nil || !strings.Contains(err.Error(), "exit status 1: busy") || !strings.Contains(err.Error(), c.Teardown) {
+	if err := made.Delete(t.Context()); err == nil || !strings.Contains(err.Error(), "exit status 1: ⟦busy⟧") || !strings.Contains(err.Error(), c.Teardown) {
 		t.Errorf("error %v", err)
 	}
 	expectTeardownRecords(t, c.Folder, 1)

@@ -23,7 +23,7 @@ func TestWhatIsJudgedIsInstalledByACommand(t *testing.T) {
 		t.Errorf("the log has %q", said)
 	}
 	err := run(t.Context(), `echo "error: there is no image" >&2; exit 3`)
-	if err == nil || !strings.Contains(err.Error(), "exit status 3: error: there is no image") {
+	if err == nil || !strings.Contains(err.Error(), "exit status 3: ⟦error: there is no image⟧") {
 		t.Errorf("a command that fails: %v", err)
 	}
 	ended, end := context.WithCancel(t.Context())
