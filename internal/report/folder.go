@@ -77,8 +77,13 @@ func setAside(d *owned.Dir) error {
 	old := slices.DeleteFunc(d.Files(""), func(name string) bool {
 		return !slices.Contains(resultFiles, name) && name != MetricsFile && name != "metrics.txt" && !strings.HasPrefix(name, LogsFolder+"/")
 	})
+	replaced := d.Files(PreviousFolder + "/")
+	if !slices.Contains(old, JSONFile) && slices.Contains(replaced, PreviousFolder+"/"+JSONFile) {
+		// The run before could not write its report, so the last complete one stays. Only that run's logs join it.
+		replaced = slices.DeleteFunc(slices.Clone(old), func(name string) bool { return strings.HasPrefix(name, LogsFolder+"/") })
+	}
 	if len(old) > 0 {
-		if err := d.Remove(d.Files(PreviousFolder + "/")...); err != nil {
+		if err := d.Remove(replaced...); err != nil {
 			return err
 		}
 		if err := d.Move(PreviousFolder, old...); err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -171,6 +172,31 @@ func TestFolderKeepsResultsOfACrashAndReplacesThemWhenDone(t *testing.T) {
 	}
 	if strings.Join(names, " ") != strings.Join([]string{owned.RecordFile, JUnitFile, HTMLFile, JSONFile, MarkdownFile, YAMLFile, RequirementsFile}, " ") {
 		t.Errorf("files: %v", names)
+	}
+}
+
+func TestRunsThatCannotWriteTheirReportKeepTheLastCompleteOne(t *testing.T) {
+	dir := t.TempDir()
+	for seed := range int64(4) {
+		f, err := OpenFolder(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := Build(Run{Seed: seed + 1}, nil); seed == 0 {
+			_, err = f.Finish(r)
+		} else { // the disk is full before report.json is written
+			_, err = r.WriteFaces(dir, Faces...)
+		}
+		if err = errors.Join(err, f.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	previous := filepath.Join(dir, PreviousFolder)
+	if r, err := Open(previous); err != nil || r.Seed != 1 {
+		t.Errorf("the complete report is gone: %v", err)
+	}
+	if mixed, _ := filepath.Glob(previous + "/*.2"); len(mixed) > 0 {
+		t.Errorf("files of another run are beside it: %q", mixed)
 	}
 }
 

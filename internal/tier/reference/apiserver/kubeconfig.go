@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/client-go/tools/clientcmd"
@@ -33,7 +34,9 @@ func (s *Server) Kubeconfig() ([]byte, error) {
 }
 
 // MayWriteKubeconfig returns an error if there is a file of this name that WriteKubeconfig has not written.
-func MayWriteKubeconfig(path string) error {
+func MayWriteKubeconfig(path string) error { return mayWriteKubeconfig(path, "") }
+
+func mayWriteKubeconfig(path, token string) error {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Dir(path)); err != nil {
@@ -45,24 +48,29 @@ func MayWriteKubeconfig(path string) error {
 		return fmt.Errorf("kubeconfig %s: %w", path, err)
 	}
 	c, err := clientcmd.Load(data)
-	if err != nil || !isOwnKubeconfig(c) {
+	if err != nil || !isOwnKubeconfig(c, token) {
 		return fmt.Errorf("kubeconfig %s already exists and is for another cluster or user; choose a different path", path)
 	}
 	return nil
 }
 
-// isOwnKubeconfig reports whether c has no context, cluster or credential besides those that Kubeconfig writes.
-func isOwnKubeconfig(c *clientcmdapi.Config) bool {
-	user := c.AuthInfos[contextName]
-	return len(c.Contexts) == 1 && c.Contexts[contextName] != nil && len(c.Clusters) == 1 && c.Clusters[contextName] != nil &&
-		len(c.AuthInfos) == 1 && user != nil && equality.Semantic.DeepEqual(user, &clientcmdapi.AuthInfo{Token: user.Token})
+// drawnTokenPattern matches the tokens that `conformance serve` draws with rand.Text.
+var drawnTokenPattern = regexp.MustCompile(`^[A-Z2-7]{26}$`)
+
+// isOwnKubeconfig reports whether c has no context, cluster or credential besides those that Kubeconfig writes, with this token or a drawn one.
+func isOwnKubeconfig(c *clientcmdapi.Config, token string) bool {
+	user, cluster := c.AuthInfos[contextName], c.Clusters[contextName]
+	return len(c.Contexts) == 1 && c.Contexts[contextName] != nil && len(c.Clusters) == 1 && cluster != nil && len(c.AuthInfos) == 1 && user != nil &&
+		equality.Semantic.DeepEqual(cluster, &clientcmdapi.Cluster{Server: cluster.Server, CertificateAuthorityData: cluster.CertificateAuthorityData}) &&
+		equality.Semantic.DeepEqual(user, &clientcmdapi.AuthInfo{Token: user.Token}) &&
+		(user.Token == "" || user.Token == token || drawnTokenPattern.MatchString(user.Token))
 }
 
 // WriteKubeconfig writes the kubeconfig to a file that only its owner can read, see MayWriteKubeconfig. The file appears complete or not at all.
 func (s *Server) WriteKubeconfig(path string) error {
 	data, err := s.Kubeconfig()
 	if err == nil {
-		err = MayWriteKubeconfig(path)
+		err = mayWriteKubeconfig(path, s.options.Token)
 	}
 	if err != nil {
 		return err

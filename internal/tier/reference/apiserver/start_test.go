@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -131,7 +132,12 @@ func TestTokenAndTLS(t *testing.T) {
 	g.Expect(s.WriteKubeconfig(foreign)).To(MatchError(ContainSubstring("is for another cluster")))
 	own, err := os.ReadFile(path)
 	g.Expect(err).NotTo(HaveOccurred())
-	for after, added := range map[string]string{"\nusers:\n": "- {name: me, user: {token: mine}}\n", "\nclusters:\n": "- {name: mine, cluster: {}}\n", "token: secret\n": "    client-key-data: eA==\n"} {
+	g.Expect(os.WriteFile(foreign, []byte(strings.Replace(string(own), "token: secret", "token: "+cryptorand.Text(), 1)), 0o600)).To(Succeed())
+	g.Expect(MayWriteKubeconfig(foreign)).To(Succeed(), "that of an earlier `conformance serve`")
+	for after, added := range map[string]string{
+		"\nusers:\n": "- {name: me, user: {token: mine}}\n", "\nclusters:\n": "- {name: mine, cluster: {}}\n", "token: secret\n": "    client-key-data: eA==\n",
+		"token: secret": "-of-the-user", "- cluster:\n": "    tls-server-name: mine\n",
+	} {
 		edited := []byte(strings.Replace(string(own), after, after+added, 1))
 		g.Expect(os.WriteFile(foreign, edited, 0o600)).To(Succeed())
 		g.Expect(s.WriteKubeconfig(foreign)).NotTo(Succeed(), added)
