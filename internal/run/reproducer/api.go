@@ -98,19 +98,28 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 	if at := slices.IndexFunc(p.steps, func(s *step) bool { return len(s.Expected) > 0 }); at >= 0 {
 		if fork < at {
 			p.steps[fork].mayDiverge = true
+			if err := p.learnRejection(correct, p.steps[fork]); err != nil {
+				return err
+			}
 		}
 		p.steps = p.steps[:at+1]
 		for _, c := range p.steps[at].Expected {
 			c.Value = string(p.templateOf(c.Value))
 			p.steps[at].expectedConditions = append(p.steps[at].expectedConditions, c)
 		}
-		return nil
+		// A correct run that has parted from the recording may reject this request for that reason.
+		return p.learnRejection(slices.DeleteFunc(slices.Clone(correct), func(r *runResponses) bool {
+			return fork < at && (r.responses[p.steps[fork]] == nil || r.responses[p.steps[fork]].Accepted() != p.steps[fork].recordedResponse.Accepted())
+		}), p.steps[at])
 	}
 	if fork < len(p.steps) {
 		s := p.steps[fork]
 		laterWrites := slices.ContainsFunc(p.steps[fork+1:], func(s *step) bool { return s.Request.Writes() })
 		if laterWrites && !p.concurrencyOnlyFillsRange() && !mentionsValue(message, strconv.Itoa(s.recordedResponse.Code)) && !mentionsValue(message, s.objectPath[strings.LastIndex(s.objectPath, "/")+1:]) {
 			return noScriptErrorf("the check compares a whole history of requests with a model")
+		}
+		if err := p.learnRejection(correct, s); err != nil {
+			return err
 		}
 		p.steps = p.steps[:fork+1]
 		s.expectedConditions = []transcript.Condition{{Subject: transcript.Status, Operator: transcript.IsNot, Value: strconv.Itoa(s.recordedResponse.Code)}}

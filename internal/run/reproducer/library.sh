@@ -62,6 +62,23 @@ is_accepted() { [[ $status == 2* ]] && waited=0; }
 
 is_rejected() { [[ $status != 2* ]] && waited=0; }
 
+# check_reason STATUS [FIELD...] gives up if the request was rejected for another reason than the reference implementation's.
+# A FIELD is the last name in a path, in the singular.
+check_reason() {
+  [[ $status != 2* ]] || return 0
+  local other="the request was rejected for another reason: $status ${body:0:600}" cause key same=yes
+  [[ $status != 40[49] || $status == "$1" ]] || unfit "$other"
+  shift
+  (($# > 0)) || return 0
+  for cause in $(field '.details.causes[*].field'); do
+    same=''
+    [[ $cause != *']' ]] || cause=${cause%'['*}
+    cause=${cause##*.}
+    for key; do (shopt -s nocasematch && [[ ${cause%s} == "$key" ]]) && return 0; done
+  done
+  [ -n "$same" ] || unfit "$other"
+}
+
 # pause SECONDS sleeps, but no longer than MAX_WAIT.
 pause() { sleep $(($1 < ${MAX_WAIT:-$1} ? $1 : ${MAX_WAIT:-$1})); }
 

@@ -23,12 +23,17 @@ type plan struct {
 	steps     []*step
 	variables []*variable
 	// variableByValue maps each recorded value to its variable. isLiteral is true for values that the check itself put in a request.
-	variableByValue    map[string]*variable
-	isLiteral          map[string]bool
+	variableByValue map[string]*variable
+	isLiteral       map[string]bool
+	// timestamps has the variable for each timestamp of an object. Their values do not identify them, because many fall in the same second.
+	timestamps         map[objectField]*variable
 	clusterRequirement transcript.Needs
 
 	policy Policy
 }
+
+// objectField is a field in the metadata of the object with this API path.
+type objectField struct{ objectPath, name string }
 
 // step is a step of the transcript, with its templates and expectations for the script.
 type step struct {
@@ -46,6 +51,8 @@ type step struct {
 	bands []band
 	// mayDiverge is true if a correct server may accept a request that was rejected in the recording, or the reverse. If it does, the script passes at once.
 	mayDiverge bool
+	// rejection is how a correct server rejects a request that was accepted in the recording, or nil.
+	rejection *rejection
 
 	// probe is the step's probe, if any. The fields host and port are its destination.
 	probe      *transcript.Probe
@@ -182,6 +189,7 @@ var (
 // newPlan builds a plan from a transcript, which is untrusted input.
 func newPlan(t *transcript.Transcript) (*plan, error) {
 	p := &plan{Transcript: t, variableByValue: map[string]*variable{}, isLiteral: map[string]bool{}, clusterRequirement: t.Needs}
+	p.timestamps = map[objectField]*variable{}
 	var err error
 	if p.cidrs, err = spec.ParseServiceCIDRs(strings.Join(t.ServiceCIDRs, ",")); err != nil {
 		return nil, noScriptErrorf("the Service CIDR of the cluster is unknown; run the check with --service-cidr")
@@ -222,8 +230,9 @@ func (p *plan) templatizeRequest(s *step) error {
 		return errMalformed
 	}
 	body := managedFieldsPattern.ReplaceAllString(q.Body, "")
-	s.target, s.body, s.recordedResponse = p.templateOf(schemaHashPattern.ReplaceAllString(q.Target, "")), p.templateOf(body), newResponse(s.Response)
 	s.objectPath = strings.TrimSuffix(strings.TrimSuffix(q.Path(), "/status"), "/")
+	s.target, s.body = p.templateOf(schemaHashPattern.ReplaceAllString(q.Target, "")), p.templateOfBody(body, s.objectPath)
+	s.recordedResponse = newResponse(s.Response)
 	if name := s.recordedResponse.textOf(".metadata.name"); q.Method == http.MethodPost && name != "" {
 		s.objectPath += "/" + name
 	} else if m := metadataNamePattern.FindStringSubmatch(body); q.Method == http.MethodPost && m != nil {
@@ -248,8 +257,39 @@ func (p *plan) templatizeRequest(s *step) error {
 			k == resourceVersion && q.Writes():
 			p.addVariable(variable{kind: k, value: value, step: s, path: path})
 		}
+		if k == timestamp && path == ".metadata."+lastKeyOf(path) && !p.isLiteral[value] {
+			p.noteTimestamp(s, path, value)
+		}
 	}
 	return nil
+}
+
+// noteTimestamp gives a timestamp in the response to s a variable of its own, unless the object has had it before.
+func (p *plan) noteTimestamp(s *step, path, value string) {
+	field, v := objectField{s.objectPath, lastKeyOf(path)}, p.variableByValue[value]
+	if s.Response.Code == http.StatusCreated { // an earlier object may have had this name
+		delete(p.timestamps, objectField{s.objectPath, "deletionTimestamp"})
+	} else if earlier := p.timestamps[field]; earlier != nil && earlier.value == value || strings.Contains(s.Request.Target, "dryRun=") {
+		return
+	}
+	if v.step != s || v.path != path {
+		v = &variable{id: len(p.variables), kind: timestamp, value: value, step: s, path: path}
+		p.variables = append(p.variables, v)
+	}
+	p.timestamps[field] = v
+}
+
+var timestampFieldPattern = regexp.MustCompile(`"((?:creation|deletion)Timestamp)":"([^"]*)"`)
+
+// templateOfBody is templateOf for the body of a request to an object, whose own timestamps it tells apart.
+func (p *plan) templateOfBody(body, objectPath string) (t template) {
+	end := 0
+	for _, m := range timestampFieldPattern.FindAllStringSubmatchIndex(body, -1) {
+		if v := p.timestamps[objectField{objectPath, body[m[2]:m[3]]}]; v != nil && v.value == body[m[4]:m[5]] {
+			t, end = t+p.templateOf(body[end:m[4]])+v.placeholder(), m[5]
+		}
+	}
+	return t + p.templateOf(body[end:])
 }
 
 // literalAddressesAndPorts returns the cluster IPs and node ports that the request of s contains as literals, not as variables.

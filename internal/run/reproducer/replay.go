@@ -65,7 +65,8 @@ func (r *runResponses) passesScript(steps []*step) bool {
 	allocated := map[string]bool{}
 	for _, s := range steps {
 		response := r.responses[s]
-		if response == nil || slices.ContainsFunc(r.plan.valuesThatMustBeFree(s), func(value string) bool { return allocated[value] }) {
+		if response == nil || !s.rejection.explains(response) ||
+			slices.ContainsFunc(r.plan.valuesThatMustBeFree(s), func(value string) bool { return allocated[value] }) {
 			return false
 		}
 		for path, value := range response.leafValues() {

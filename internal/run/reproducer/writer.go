@@ -221,6 +221,9 @@ func (w *scriptWriter) requestCommands(s *step) (lines []string) {
 	}
 	add("request %s %s", q.Method, strings.Join(args, " "))
 	outcome, wait := map[bool]string{true: "accepted", false: "rejected"}[s.recordedResponse.Accepted()], min(s.Seconds, maxRetrySeconds)
+	if s.rejection != nil {
+		add("%s", s.rejection.command())
+	}
 	switch {
 	case len(s.expectedConditions) > 0:
 	case s.mayDiverge:
@@ -251,7 +254,11 @@ func (w *scriptWriter) requestCommands(s *step) (lines []string) {
 	}
 	all := strings.Join(conditions, map[bool]string{true: " ||\n    ", false: " &&\n    "}[s.anyConditionSuffices])
 	if wait > 0 {
-		add("until %s; do retry %d || bug; done", all, wait)
+		again := ""
+		if s.rejection != nil {
+			again = s.rejection.command() + "; "
+		}
+		add("until %s; do retry %d || bug; %sdone", all, wait, again)
 	} else {
 		add("%s || bug", all)
 	}
