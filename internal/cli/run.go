@@ -175,6 +175,7 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	if to := f.cluster.parentOutputKind; to != "" {
 		relay := clusterrun.Relay{Out: f.Out}
 		f.Palette, f.OnSchedule, f.OnProgress, f.OnVerdict = paletteFor(to == parentOutputTerminal), relay.Planned, relay.Event, relay.Verdict
+		f.OnFailureOutput = relay
 	}
 	f.optionTable.TrimLists()
 	if err := f.validate(); err != nil {

@@ -28,6 +28,8 @@ type Event struct {
 	Step *Step `json:"step,omitempty"`
 	// Interim, beside an empty Step, is the result that a search has if it is killed now.
 	Interim *Result `json:"interim,omitempty"`
+	// OnlyCounts says that Interim has no new failure, and so need not be saved at once.
+	OnlyCounts bool `json:"onlyCounts,omitempty"`
 }
 
 // DisplayName is the name of the check and, if it has one, its range.

@@ -85,6 +85,9 @@ func Serve(c candidate.Candidate, settings any, events func(json.RawMessage)) (*
 			answer(w, all)
 		})
 	}
+	if run, ok := settings.(failureHandler); ok {
+		mux.HandleFunc("POST "+secret+"/on-failure", serveOnFailure(run))
+	}
 	mux.HandleFunc("POST "+secret+"/events", s.event)
 	mux.HandleFunc("POST "+secret+"/leases", lease(s, s.candidate.ControlPlane))
 	mux.HandleFunc("POST "+secret+"/dataplanes", lease(s, s.candidate.DataPlane))

@@ -65,6 +65,16 @@ type Finding struct {
 	// Number is how many histories a search with the same seed runs until it has met this one. It is 0 if that is unknown.
 	Number  int             `json:"number,omitempty"`
 	History json.RawMessage `json:"history"`
+	// File is where --replay read it.
+	File string `json:"-"`
+}
+
+// Given identifies a finding that a run was asked to replay.
+type Given struct {
+	File        string  `json:"file"`
+	Search      string  `json:"search"`
+	Requirement spec.ID `json:"requirement"`
+	Digest      string  `json:"digest"`
 }
 
 // Digest identifies the history, however its JSON is laid out.

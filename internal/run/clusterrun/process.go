@@ -52,6 +52,10 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	cmd := exec.CommandContext(ctx, self, arguments...)
 	var stderr bytes.Buffer
 	stdout := &recordFilter{out: r.clusterOutput(i), onRecord: func(step progressRecord) {
+		if step.Output != nil {
+			_, _ = r.Err.Write(step.Output)
+			return
+		}
 		r.progress.applyRecord(i, step)
 		phase.markFinished(step.Result.Key)
 	}}

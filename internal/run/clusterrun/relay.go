@@ -25,6 +25,8 @@ type progressRecord struct {
 	Verdict result.Verdict    `json:"verdict,omitempty"`
 	Known   bool              `json:"known,omitempty"`
 	Result  milestones.Result `json:"result,omitzero"`
+	// Output is printed by the command of --on-failure. The child's standard error cannot carry it, because that explains a crash in the report.
+	Output []byte `json:"output,omitempty"`
 }
 
 const recordPrefix = "\x1e" // the ASCII record separator
@@ -47,6 +49,14 @@ func (r Relay) Event(e result.Event) {
 // Verdict sends the verdict of a check.
 func (r Relay) Verdict(v *report.CheckVerdict) {
 	r.send(progressRecord{Check: result.DisplayName(v.Check, v.ServiceCIDR), Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
+}
+
+// Write sends output of the command of --on-failure, which the parent passes to its standard error.
+func (r Relay) Write(b []byte) (int, error) {
+	if len(b) > 0 {
+		r.send(progressRecord{Output: b})
+	}
+	return len(b), nil
 }
 
 func (r Relay) send(step progressRecord) {

@@ -75,7 +75,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		Sink: e.recordEvent, Supervisor: t.Supervisor, Unexplained: func(err error) { e.recordComponentFailure("a shared component", err) },
 	}
 	o.Beside, o.KnownBugs = t.Shared, run.KnownBugs()
-	o.ReportSteps = true
+	o.ReportSteps, o.OnFailureOutput = true, p.OnFailureOutput
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
@@ -195,7 +195,7 @@ func (e *execution) recordEvent(event result.Event) {
 		e.interimResults = slices.DeleteFunc(e.interimResults, func(r result.Result) bool { return r.Check == event.Check && r.ServiceCIDR == event.ServiceCIDR })
 	}
 	if r := event.Interim; r != nil {
-		if e.interimResults = append(e.interimResults, *r); e.reportDir != nil {
+		if e.interimResults = append(e.interimResults, *r); e.reportDir != nil && !event.OnlyCounts {
 			e.saveErr = errors.Join(e.saveErr, e.reportDir.Add(r))
 		}
 	}

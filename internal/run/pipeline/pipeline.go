@@ -85,6 +85,8 @@ type Output struct {
 	OnReport func(*report.Report)
 	// OnProgress, if set, replaces the built-in progress display. It receives each event.
 	OnProgress func(result.Event)
+	// OnFailureOutput, if set, receives the output of --on-failure in place of standard error.
+	OnFailureOutput io.Writer
 	// OnSchedule, if set, replaces the built-in estimate of the time left. It receives the expected time of each check that will run.
 	OnSchedule func(map[string]time.Duration)
 }
@@ -101,6 +103,7 @@ func (e *EnvironmentError) Unwrap() error { return e.Err }
 // configuration kept the run from starting. It can be called once per process.
 func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target, error)) (*report.Report, error) {
 	p.warnIfWiderThanBaseline()
+	p.printExcludedFindings()
 
 	// Provision the implementation.
 	target, err := provision(ctx)

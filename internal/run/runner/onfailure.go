@@ -1,8 +1,10 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,9 +24,10 @@ import (
 
 const onFailureTimeout = 2 * time.Minute
 
-// runOnFailure runs the command of --on-failure, and returns how it ended. Its output may be large or private, so it goes
-// to the terminal and not into the report.
-func (s *Selection) runOnFailure(ctx context.Context, check, namespace string, access candidate.Access) string {
+// runOnFailure runs the command of --on-failure, and returns how it ended. Its output may be large or private, so it is streamed
+// to the terminal and never enters the report. Ginkgo's workers have their parent call it, because they lack the user's
+// working directory and standard error.
+func (o *Options) runOnFailure(ctx context.Context, check, namespace string, access candidate.Access) string {
 	ctx, cancel := context.WithTimeout(ctx, onFailureTimeout)
 	defer cancel()
 	folder, err := scratch.New("on-failure")
@@ -36,16 +39,18 @@ func (s *Selection) runOnFailure(ctx context.Context, check, namespace string, a
 	if err != nil {
 		return err.Error()
 	}
-	redact.SecretsIn(s.OnFailure)
-	cmd := exec.CommandContext(ctx, "sh", "-c", s.OnFailure)
+	redact.SecretsIn(o.OnFailure)
+	cmd := exec.CommandContext(ctx, "sh", "-c", o.OnFailure)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "CONFORMANCE_SIGN_") }) // keep the signing key's password private
 	cmd.Env = append(cmd.Env, "KUBECONFIG="+kubeconfig, "CONFORMANCE_FAILED_CHECK="+checkid.Of(check), "CONFORMANCE_FAILED_NAMESPACE="+namespace)
 	processgroup.Own(cmd)
 	cmd.Cancel, cmd.WaitDelay = func() error { return processgroup.Kill(cmd.Process) }, time.Second
-	output, err := cmd.CombinedOutput()
-	fmt.Fprint(redact.Writer{Out: os.Stderr}, string(output))
+	output := &redactedLines{out: cmp.Or[io.Writer](o.OnFailureOutput, os.Stderr)}
+	cmd.Stdout, cmd.Stderr = output, output
+	err = cmd.Run()
+	output.finish()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "--on-failure: %v\n", err)
+		fmt.Fprintf(output.out, "--on-failure: %v\n", err)
 		return "the command of --on-failure failed: " + err.Error()
 	}
 	return "the command of --on-failure ran"

@@ -26,6 +26,7 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/contract/remote"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -116,6 +117,8 @@ type Options struct {
 	// Failed is that of check.Setup. If it is set, the checks also share the triggers of their failures.
 	Failed   func() []spec.ID
 	triggers *triggers
+	// OnFailureOutput receives the output of Selection.OnFailure in place of standard error. It must be safe for concurrent use.
+	OnFailureOutput io.Writer
 	// Sink receives the events of the run, one at a time.
 	Sink result.Sink
 	// Supervisor, if set, lets the run survive the crash of a shared component. It needs a binary that is a worker (Work).
@@ -273,9 +276,6 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 	}
 	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
 	setup.Explore, setup.Replay = s.Explore, s.Replay
-	if s.OnFailure != "" {
-		setup.OnFailure = s.runOnFailure
-	}
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
 			if s.Done[result.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == harness.OwnRange {
@@ -475,6 +475,9 @@ func runHere(ctx context.Context, o *Options, take func() bool) {
 	if o.Failed != nil {
 		setup.Triggers = o.triggers.share
 	}
+	if o.OnFailure != "" {
+		setup.OnFailure = o.runOnFailure
+	}
 	harness.RunConfigured(&noTest{}, setup, suite, reporter)
 }
 
@@ -538,6 +541,12 @@ type settings struct {
 	AskFailed bool `json:"askFailed,omitempty"`
 	failed    func() []spec.ID
 	triggers  *triggers
+	onFailure func(context.Context, remote.FailedCheck) string
+}
+
+// OnFailure answers remote.Client.OnFailure.
+func (s settings) OnFailure(ctx context.Context, c remote.FailedCheck) string {
+	return s.onFailure(ctx, c)
 }
 
 // Failed answers remote.Client.Failed.

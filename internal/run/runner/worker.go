@@ -63,6 +63,9 @@ func Work() int {
 	if s.AskFailed {
 		setup.Failed, setup.Triggers = client.Failed, triggersThrough(client)
 	}
+	if s.Selection.OnFailure != "" {
+		setup.OnFailure = client.OnFailure
+	}
 	inRange := setup.SelectRange
 	setup.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
 		return s.Batch.has(result.DisplayName(d.Name, serviceCIDR)) && (inRange == nil || inRange(d, serviceCIDR))
