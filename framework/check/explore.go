@@ -6,7 +6,11 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -42,7 +46,15 @@ func (e Exploration) EditFindings(edit func([]Finding) []Finding) {
 			l.failures[i].confirmed = l.failures[i].confirmed || undisturbed
 		}
 	})
+	e.sendInterim(false)
+}
+
+// SendCounts sends the check's result so far, which the run reports if an interruption stops this worker.
+func (e Exploration) SendCounts() { e.sendInterim(true) }
+
+func (e Exploration) sendInterim(onlyCounts bool) {
 	r, end := current.result, result.Outcome{Requirement: e.Requirement, State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: result.Interrupted}
+	r.Evidence, r.Convergence = slices.Clone(r.Evidence), slices.Clone(r.Convergence) // EndRound reorders them
 	outcomes := current.failedOutcomes(end)
 	if r.Search = new(*e.Record); len(outcomes) > 0 {
 		r.Failure = &result.Failure{Message: findingsText(current.failures), Location: r.Location}
@@ -51,7 +63,10 @@ func (e Exploration) EditFindings(edit func([]Finding) []Finding) {
 		outcomes = append(outcomes, end)
 	}
 	if harness.Active.Sink != nil {
-		harness.Active.Sink(result.Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Step: &result.Step{}, Interim: new(r.WithOutcomes(outcomes))})
+		harness.Active.Sink(result.Event{
+			Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(),
+			Step: &result.Step{}, Interim: new(r.WithOutcomes(outcomes)), OnlyCounts: onlyCounts,
+		})
 	}
 }
 
@@ -71,6 +86,35 @@ func (Exploration) StoredWrongly(services []string) (wrong bool) {
 	})
 	return wrong
 }
+
+// Withholds reports whether the run would refuse to store an object, because it could harm other workloads.
+func (e Exploration) Withholds(object runtime.Object) bool {
+	svc, isService := object.(*corev1.Service)
+	return e.cp.InUse() && hazard.Of(object, e.cp.PrimaryFamily()) != "" ||
+		e.cp.Guarded() && e.cp.safeNodePorts != nil && isService && len(hazard.DynamicNodePorts(svc)) > 0
+}
+
+// UnlessWithheld calls step, and reports whether it ran to its end. A request that could harm other workloads ends only the step, and not
+// the check. That request is left out of failure reports. The step must send its requests with Do, one at a time.
+func (e Exploration) UnlessWithheld(step func()) (ran bool) {
+	r := current
+	r.inSkippableStep.Store(true)
+	defer func() {
+		r.inSkippableStep.Store(false)
+		switch cause := recover(); cause.(type) {
+		case nil:
+		case withheldStep:
+			e.cp.journal.DropLast()
+		default:
+			panic(cause)
+		}
+	}()
+	step()
+	return true
+}
+
+// withheldStep is the panic that ends a step of UnlessWithheld.
+type withheldStep struct{}
 
 // EndRound drops what the check has collected about the Services of a round, so that a search of any length needs the same memory.
 func (e Exploration) EndRound() {

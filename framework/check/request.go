@@ -283,6 +283,9 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 	}
 	response, err := cp.http.Do(request)
 	blocked, _ := errors.AsType[*hazard.BlockedError](err)
+	if blocked != nil && current != nil && current.inSkippableStep.Load() {
+		panic(withheldStep{})
+	}
 	if blocked != nil && blocked.DryRun != nil {
 		response, err = blocked.DryRun, nil
 	}

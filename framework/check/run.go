@@ -53,6 +53,8 @@ type running struct {
 	// withheld is why a request of the check was blocked, and stop ends its context.
 	withheld atomic.Pointer[string]
 	stop     func()
+	// inSkippableStep is set during Exploration.UnlessWithheld.
+	inSkippableStep atomic.Bool
 }
 
 var current *running

@@ -52,7 +52,7 @@ func (cp *ControlPlane) guard(next http.RoundTripper, disposable bool) http.Roun
 		Next: next, NodePorts: nodePorts, Primary: cp.PrimaryFamily(), DryRun: isClaimed(spec.FeatureDryRun),
 		Owns: cp.owns, Disposable: disposable,
 		Blocked: func(reason string) {
-			if r != nil && r.withheld.CompareAndSwap(nil, &reason) && r.stop != nil {
+			if r != nil && !r.inSkippableStep.Load() && r.withheld.CompareAndSwap(nil, &reason) && r.stop != nil {
 				r.stop()
 			}
 		},

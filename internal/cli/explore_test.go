@@ -7,13 +7,19 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func TestExploringPassesTheReferenceInPart(t *testing.T) {
@@ -72,7 +78,7 @@ func TestThePrintedCommandReplaysAFindingUntilItIsFixed(t *testing.T) {
 		}
 		expectExit(t, dir, 1, rerunLine.FindStringSubmatch(stdout)[1]+" --report-dir again")
 		expectExit(t, dir, 0, "run --replay conformance-report/findings --report-dir fixed")
-		expectExitAndOutput(t, dir, 0, "fixed", "report", "diff", "conformance-report", "fixed")
+		expectExitAndOutput(t, dir, 0, "Fixed bugs", "report", "diff", "conformance-report", "fixed")
 	}
 }
 
@@ -144,6 +150,75 @@ func TestStoredFindingsReplay(t *testing.T) {
 	expectExitAndOutput(t, dir, 0, "replayed", "run", "--replay", findings)
 	expectExitAndOutput(t, dir, 1, "FAILED  "+string(spec.AllocFinalizerKeeps), "run", "--replay", findings, "--fault", "last-update-leaks")
 	expectExitAndOutput(t, dir, 1, "FAILED  proxy-internal-local", "run", "--replay", findings, "--fault", "internal-local-ignored")
+}
+
+func TestAReplayShowsAFixInADiffAndAMerge(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	expectExit(t, dir, 1, "run --explore 5m --suite allocation --seed 1 --fault cluster-ip-mutable --report-dir a")
+	expectExit(t, dir, 0, "run --replay a/findings --report-dir b")
+	if out := expectCommandPrints(t, dir, 0, "Fixed bugs", "report diff a b"); strings.Contains(out, "No longer tested") {
+		t.Error(out)
+	}
+	expectCommandPrints(t, dir, 0, "fixed: the search of writes", "report merge a b --out merged")
+}
+
+func TestAFindingThatCannotRunIsNamedAndFailsTheRun(t *testing.T) {
+	t.Parallel()
+	dir, s := t.TempDir(), startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"})
+	finding := func(search, steps string) string {
+		return fmt.Sprintf(`{"format": 1, "search": %q, "requirement": "alloc-unique", "history": [%s]}`, search, steps)
+	}
+	const create = `{"service": 0, "create": "a ClusterIP Service", "verb": "update"}`
+	mustWriteFile(t, dir+"/plain.json", finding("writes", create))
+	expectExitAndOutput(t, dir, 0, "replayed 1 finding", s.arguments("run --replay plain.json")...)
+	traffic := mustReadFile(t, "testdata/findings/proxy-internal-local-node-endpoints-3eaa503c.json")
+	for _, content := range []string{
+		finding("dual-stack writes", create), traffic,
+		finding("writes", create+`, {"service": 0, "changes": ["list an external IP twice"], "verb": "update"}`),
+	} {
+		mustWriteFile(t, dir+"/other.json", content)
+		expectExitAndOutput(t, dir, 2, "other.json was not replayed", s.arguments("run --replay plain.json --replay other.json")...)
+	}
+	expectExit(t, dir, 0, strings.Join(s.arguments("run --replay other.json --allow-disruptive"), " "))
+	mustWriteFile(t, dir+"/other.json", traffic)
+	expectCommandPrints(t, dir, 0, "excludes its search: other.json", "run --replay plain.json --replay other.json --suite allocation")
+	mustWriteFile(t, dir+"/i.yaml", "suites: [allocation]\n")
+	expectCommandPrints(t, dir, 2, "other.json was not replayed", "run --replay plain.json --replay other.json --implementation i.yaml")
+}
+
+func TestASearchOfAClusterInUseGoesOnPastWithheldSteps(t *testing.T) {
+	t.Parallel()
+	dir, s := t.TempDir(), startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16,fd00::/108"})
+	events, err := s.admin.CoreV1().Services("").Watch(t.Context(), metav1.ListOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for e := range events.ResultChan() {
+			if svc, ok := e.Object.(*corev1.Service); ok && hazard.Of(svc, corev1.IPv4Protocol) != "" {
+				t.Errorf("the search stored %s", hazard.Of(svc, corev1.IPv4Protocol))
+			}
+		}
+	})
+	expectExitAndOutput(t, dir, 0, "time was up", s.arguments("run --suite allocation --explore 2s --seed 5")...)
+	events.Stop()
+	watching.Wait()
+	if !strings.Contains(mustReadFile(t, dir+"/conformance-report/report.json"), `"withheld"`) {
+		t.Error("no step was withheld")
+	}
+	for _, c := range openDefaultReport(t, dir).Checks {
+		if c.Search.Ended != search.TimeUp {
+			t.Errorf("%s: %+v", c.Check, c.Search)
+		}
+	}
+	faults, err := fault.Parse("cluster-ip-mutable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s = startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: faults})
+	expectExitAndOutput(t, dir, 1, "FAILED  api-cluster-ip-immutable", s.arguments("run --suite allocation --explore 5m --seed 5")...)
 }
 
 func TestAFileThatIsNoFindingIsRefused(t *testing.T) {

@@ -31,6 +31,7 @@ func readFindings(paths []string) (all []search.Finding, err error) {
 			if err != nil {
 				return nil, fmt.Errorf("--replay: %w", err)
 			}
+			f.File = file
 			all = append(all, f)
 		}
 	}

@@ -9,11 +9,13 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/searching"
+	"github.com/service-conformance/conformance/internal/model/novelty"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
@@ -58,11 +60,16 @@ func (st *Stage) Search(ctx context.Context) {
 		st.controlFamilies = "46"
 	}
 	source := st.World().NewSearch(st.search.Random, &st.search.Seen)
+	withheld := 0
 	idle := false // whether new histories ran, but none got a result
 	st.search.Run(func(data []byte) bool { return st.replay(ctx, data) }, func() {
 		var batch []scenario.Scenario
 		for external := 0; external < st.maxBatchSize() && len(batch) < st.roundSize(); {
 			var s scenario.Scenario
+			var seen novelty.Seen
+			if st.net.Guarded() {
+				seen = st.search.Seen.Clone()
+			}
 			if !st.testsSessionTimeouts {
 				s = source.Traffic()
 			} else if timed, ok := source.Timeouts(); ok {
@@ -70,7 +77,10 @@ func (st *Stage) Search(ctx context.Context) {
 			} else {
 				check.LeaveUnjudged("a cluster with two schedulable nodes", "no client has several endpoints to choose from")
 			}
-			if usesExternalAddresses(s) {
+			if st.isWithheld(s) {
+				st.search.Seen = seen // what is not sent is not covered
+				withheld++
+			} else if usesExternalAddresses(s) {
 				batch, external = slices.Insert(batch, 0, s), external+1 // only consecutive scenarios are sure to get different addresses
 			} else {
 				batch = append(batch, s)
@@ -84,9 +94,25 @@ func (st *Stage) Search(ctx context.Context) {
 		idle = !st.runRound(ctx, batch, true) && st.tally.passedProbes == 0
 	})
 	check.Record("probes", "%d held at the end of a history, and %d could not be sent", st.tally.passedProbes, st.tally.skippedProbes)
+	if withheld > 0 {
+		check.Record("withheld", "%d histories that could affect other workloads; --allow-disruptive sends them", withheld)
+	}
 	if idle {
 		check.LeaveUnjudged(check.ByImplementation, "no history ran to its end")
 	}
+}
+
+// isWithheld reports whether a history has an object that the run may not store on this cluster.
+func (st *Stage) isWithheld(s scenario.Scenario) (withheld bool) {
+	if !st.net.Guarded() {
+		return false
+	}
+	env := st.env
+	env.FreeNodePort, env.FreeClusterIPs = nil, nil // a rehearsal reserves nothing
+	env.Place(st.usedSlotCount, s).Rehearse(s, func(object metav1.Object, _ bool) {
+		withheld = withheld || st.search.Withholds(object.(runtime.Object))
+	}, func(string) {}, func(int) {})
+	return withheld
 }
 
 // roundSize is the number of histories in a round. A real cluster gets more of those that wait for sessions, because the waits take most of its time.
@@ -126,7 +152,7 @@ func (st *Stage) replay(ctx context.Context, data []byte) bool {
 		usesExternalAddresses(s) && len(st.env.Externals) == 0 ||
 		!st.supports(coverage.HostBackends) && slices.ContainsFunc(s.States, func(state scenario.State) bool {
 			return slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return state.InHostNetwork(&v) })
-		}) {
+		}) || st.isWithheld(s) {
 		return false
 	}
 	if st.net.InUse() { // no Service may request an address that was just released

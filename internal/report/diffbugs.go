@@ -86,6 +86,9 @@ func (d *bugDiff) addFixedBugs() {
 	for _, f := range failures {
 		if k, x := slices.IndexFunc(fixed, f.showsBug), f.knownDeviation(); k >= 0 && (x == nil || x.Own) {
 			d.markChanged(f.Requirement, Fix)
+			if c := d.changeOf(f.Requirement); c.Kind == Gone && f.check.Search != nil { // a search lists only the requirements that it saw broken
+				c.Kind, c.New, c.Why = Fix, string(result.Conformant), ""
+			}
 			d.changeOf(f.Requirement).setBugName(fixed[k])
 		}
 	}

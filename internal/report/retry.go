@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
@@ -85,6 +86,7 @@ func mergeSelections(earlier, later *Report) *Selection {
 	if len(next.JUnitProperties) > 0 {
 		s.JUnitProperties = next.JUnitProperties
 	}
+	s.Findings = append(slices.DeleteFunc(earlier.notReplayed(), later.wasAskedToReplay), later.notReplayed()...)
 	if later.isRerunOf(earlier) {
 		return &s
 	}
@@ -134,7 +136,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 			r.Checks[i] = old
 		}
 		if old.Red() && slices.ContainsFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check }) {
-			r.noteExpectation("%s keeps its earlier result: %s", old.focusPattern(), why)
+			r.noteExpectation("%s keeps its earlier result: %s", checkid.Of(old.Check), why)
 		}
 	}
 	sortChecks(r.Checks)
@@ -200,7 +202,11 @@ func (c *CheckVerdict) retryText() string {
 	if i < 0 || c.Red() || c.Verdict == result.Blocked {
 		return ""
 	}
-	return printable(result.DisplayName(c.focusPattern(), c.ServiceCIDR) + " failed before a retry: " + oneLine(c.Attempts[i].Evidence) + "\n")
+	name := result.DisplayName(checkid.Of(c.Check), c.ServiceCIDR)
+	if c.Search != nil {
+		name = "fixed: the search of " + c.Search.Name + " passes the histories that"
+	}
+	return printable(name + " failed before a retry: " + oneLine(c.Attempts[i].Evidence) + "\n")
 }
 
 func (r *Report) retryItems() (items []summaryItem) {

@@ -40,7 +40,33 @@ func (r *Report) searchItems() (items []summaryItem) {
 			items = append(items, summaryItem{Text: words.Say("labelled", verbatim(s.Name), joinPhrases(all))})
 		}
 	}
+	if len(r.Objections) == 0 { // which name them too
+		for _, f := range r.notReplayed() {
+			items = append(items, summaryItem{Text: verbatim(visible(r.notReplayedLine(f)))})
+		}
+	}
 	return items
+}
+
+// notReplayed returns the findings of --replay that no search has replayed to their end.
+func (r *Report) notReplayed() []search.Given {
+	return slices.DeleteFunc(slices.Clone(cmp.Or(r.Selection, &Selection{}).Findings), func(f search.Given) bool {
+		return slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool {
+			return c.Search != nil && c.Search.Name == f.Search && slices.Contains(c.Search.Replayed, f.Digest)
+		})
+	})
+}
+
+func (r *Report) wasAskedToReplay(f search.Given) bool {
+	return slices.ContainsFunc(r.Selection.Findings, func(g search.Given) bool { return g.Search == f.Search && g.Digest == f.Digest })
+}
+
+func (r *Report) notReplayedLine(f search.Given) string {
+	why := "its history of " + f.Search + " needs what the cluster or the claim lacks, or --allow-disruptive"
+	if r.Interrupted {
+		why = "the run ended early"
+	}
+	return f.File + " was not replayed: " + why
 }
 
 // finding returns the saved history with which a search failed requirement id, or nil. An empty id stands for any requirement.

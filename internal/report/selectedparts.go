@@ -19,9 +19,10 @@ import (
 
 // The names of the parts of a run, as objections store them. A suite's name or a pattern follows the prefixes.
 const (
-	trafficPart     = "traffic"
-	suitePartPrefix = "--suite "
-	focusPartPrefix = "--focus "
+	trafficPart      = "traffic"
+	suitePartPrefix  = "--suite "
+	focusPartPrefix  = "--focus "
+	replayPartPrefix = "--replay "
 )
 
 // selectedParts returns what the user asked to test. A run cannot pass unless each part has a decided result, or does not apply.
@@ -38,6 +39,9 @@ func (r *Report) selectedParts(catalogue *spec.Catalogue) (parts []verdict.Part)
 			}
 		}
 		return p
+	}
+	for _, f := range r.notReplayed() {
+		parts = append(parts, verdict.Part{Name: replayPartPrefix + f.File, Missed: []spec.ID{f.Requirement}})
 	}
 	for _, pattern := range union(s.Focus) {
 		matches, p := glob.Compile(pattern), verdict.Part{Name: focusPartPrefix + checkid.Of(pattern)}
@@ -80,6 +84,11 @@ func (r *Report) suites() []string {
 
 // undecidedPartLine says why a selected part has no decided result, and how to leave it out.
 func (r *Report) undecidedPartLine(o *verdict.Objection) string {
+	for _, f := range r.notReplayed() {
+		if o.Part == replayPartPrefix+f.File {
+			return r.notReplayedLine(f)
+		}
+	}
 	reasons := map[string]int{}
 	for _, f := range r.outcomesIn(verdict.LeftOut, verdict.NoCase, verdict.Inconclusive) {
 		if slices.Contains(o.Requirements, f.Requirement) {

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/search"
 )
 
 // Selection records what a run was asked to test, and which list of known deviations it used.
@@ -31,6 +32,8 @@ type Selection struct {
 	// Replay lists the paths of --replay. ReportDir is where a search saved its findings.
 	Replay    []string `json:"replay,omitempty"`
 	ReportDir string   `json:"reportDir,omitempty"`
+	// Findings are those of Replay. The run cannot pass unless it has replayed each.
+	Findings []search.Given `json:"findings,omitempty"`
 	// WithoutPods is set if the user told the run to start no pods, and so to test no traffic.
 	WithoutPods bool `json:"withoutPods,omitempty"`
 	// OfOneCluster is set in the report of one of a run's clusters, which Merge combines with the others.

@@ -133,6 +133,13 @@ func (j *Journal) Aside() (end func()) {
 	}
 }
 
+// DropLast forgets the last request, which was not sent after all.
+func (j *Journal) DropLast() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.entries = j.entries[:max(0, len(j.entries)-1)]
+}
+
 // BeginAttempt returns the serial number after which the attempt begins. previous is that of the attempt before, or -1.
 func (j *Journal) BeginAttempt(previous int, within time.Duration) int {
 	j.mu.Lock()

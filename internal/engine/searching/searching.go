@@ -43,7 +43,7 @@ type Search struct {
 	// Diverted says that a failure has changed which histories are drawn, so that the seed alone no longer repeats them.
 	Diverted bool
 
-	started time.Time
+	started, sentCounts time.Time
 	// reported holds the kinds of failure recorded so far. suspects are the failures that are being shrunk, the latest first.
 	reported map[string]bool
 	suspects []check.Finding
@@ -55,15 +55,13 @@ func Begin(cp *check.ControlPlane) *Search {
 }
 
 // Run replays the findings of --replay, and then calls round until the time is up or the search has ended. Both callbacks must delete
-// their Services. replay reports whether the cluster and the implementation allowed all of the history.
+// their Services. replay reports whether the cluster and the implementation allowed all of the history; if not, the run cannot pass.
 func (s *Search) Run(replay func(history []byte) bool, round func()) {
 	ginkgo.GinkgoHelper()
 	defer func() { s.Record.Seconds = time.Since(s.started).Seconds() }()
 	for _, f := range s.Replay {
 		if replay(f.History) {
 			s.Record.Replayed = append(s.Record.Replayed, f.Digest())
-		} else {
-			check.Inconclusive(s.Requirement, fmt.Sprintf("the finding of %s (%s) needs what this cluster or implementation lacks", f.Requirement, f.Digest()))
 		}
 		s.EndRound()
 	}
@@ -89,6 +87,9 @@ func (s *Search) End(why search.End) {
 	}
 }
 
+// countsInterval is how often a search at most tells the run how far it has got.
+const countsInterval = time.Second
+
 // Ran counts new histories and their steps.
 func (s *Search) Ran(histories, steps int) {
 	r := s.Record
@@ -96,6 +97,10 @@ func (s *Search) Ran(histories, steps int) {
 	r.Histories, r.Steps, r.Seconds = r.Histories+histories, r.Steps+steps, time.Since(s.started).Seconds()
 	if r.Values, r.Combinations = s.Seen.Count(); r.Combinations > before {
 		r.LastNewSeconds = r.Seconds
+	}
+	if time.Since(s.sentCounts) >= countsInterval {
+		s.sentCounts = time.Now()
+		s.SendCounts()
 	}
 	progress.Count(int(r.Seconds), int(s.Duration.Seconds()),
 		fmt.Sprintf("s, %d histories, %d combinations, the last new one at %.0f s", r.Histories, r.Combinations, r.LastNewSeconds))

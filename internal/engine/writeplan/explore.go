@@ -49,9 +49,9 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 	e.search.Run(func(data []byte) bool {
 		steps, err := plan.ParseHistory(data)
 		check.Must(err)
-		h := &writeSequence{steps: steps}
+		h, withheld := &writeSequence{steps: steps}, e.withheldCount
 		t := e.runExperiment(ctx, h, false)
-		complete := len(h.steps) == len(steps) || len(t.newViolations)+len(t.repeatedViolations) > 0
+		complete := len(h.steps) == len(steps) && e.withheldCount == withheld || len(t.newViolations)+len(t.repeatedViolations) > 0
 		e.confirm(ctx, t, e.report)
 		return complete
 	}, func() {
@@ -61,6 +61,9 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 		e.diagnose(ctx, t)
 	})
 	check.Record("requests by rivals", "%d", e.competingRequestCount)
+	if e.withheldCount > 0 {
+		check.Record("withheld", "%d requests that could affect other workloads; --allow-disruptive sends them", e.withheldCount)
+	}
 	var left []string
 	for _, key := range slices.Sorted(maps.Keys(e.avoided)) {
 		if len(e.avoided[key]) > 0 {

@@ -65,14 +65,25 @@ func (s *writeSequenceState) mayHaveTouchedValues(step plan.Step) bool {
 
 // checkValues has rivals request the values that the Service of the last step holds or has released and, if all is set, those of the other Services.
 func (s *writeSequenceState) checkValues(ctx context.Context, service int, all bool) {
-	s.checkHeldAndReleasedValues(ctx, s.before, s.services[service])
+	s.unlessWithheld(ctx, func() { s.checkHeldAndReleasedValues(ctx, s.before, s.services[service]) })
 	s.requestedValues = nil
 	for i, other := range s.services {
 		if all && i != service {
-			s.checkHeldAndReleasedValues(ctx, other, other)
+			s.unlessWithheld(ctx, func() { s.checkHeldAndReleasedValues(ctx, other, other) })
 		}
 	}
 	check.Asserted()
+}
+
+// unlessWithheld calls requests. If one of them could harm other workloads, it deletes the Services that they have created, and returns false.
+func (s *writeSequenceState) unlessWithheld(ctx context.Context, requests func()) bool {
+	earlier := len(s.createdServices)
+	if s.search.UnlessWithheld(requests) {
+		return true
+	}
+	s.withheldCount++
+	s.deleteCreatedSince(ctx, min(earlier, len(s.createdServices)))
+	return false
 }
 
 func (h *writeSequence) isComposed() bool { return true }
@@ -121,7 +132,8 @@ func (s *writeSequenceState) valuesOfOtherServices(service int) (values []writes
 	return values
 }
 
-// send sends a step and checks its result. It returns false if the step does not apply to the current state of its Service.
+// send sends a step and checks its result. It returns false if the step does not apply to the current state of its Service,
+// or is withheld.
 func (s *writeSequenceState) send(ctx context.Context, step plan.Step) bool {
 	before := s.services[step.Service]
 	if (before == nil) != (step.Kind != nil) {
@@ -132,7 +144,14 @@ func (s *writeSequenceState) send(ctx context.Context, step plan.Step) bool {
 	}
 	s.begin(ctx, step.Case)
 	s.env.Stored, s.requestedValues = before, nil
-	after, sent := s.write(ctx, step)
+	var after *corev1.Service
+	var sent bool
+	if !s.unlessWithheld(ctx, func() { after, sent = s.write(ctx, step) }) && before != nil {
+		s.cp.Unlisted(func() { // an earlier request of the step may have changed the Service
+			now := s.cp.Get(ctx, before.Name).Service
+			s.isStateUnknown = now == nil || now.ResourceVersion != before.ResourceVersion
+		})
+	}
 	if !sent || s.isStateUnknown {
 		return sent
 	}

@@ -118,6 +118,8 @@ type runner struct {
 	// search is set if the check searches at random. withoutNodePorts keeps it from using node ports.
 	search           *searching.Search
 	withoutNodePorts bool
+	// withheldCount is how many requests the search has not sent, because they could harm other workloads.
+	withheldCount int
 }
 
 func newRunner(cp *check.ControlPlane) *runner {

@@ -1,7 +1,10 @@
 // Package novelty steers a random search toward what it has not tried yet. Start at Seen.
 package novelty
 
-import "hash/maphash"
+import (
+	"hash/maphash"
+	"maps"
+)
 
 // Case describes one step of a history in words from a finite vocabulary, such as "spec.type=NodePort".
 type Case struct {
@@ -53,6 +56,11 @@ func (s *Seen) Add(c Case) {
 	for key := range c.combinations {
 		s.combinations[key] = true
 	}
+}
+
+// Clone returns an independent copy.
+func (s *Seen) Clone() Seen {
+	return Seen{values: maps.Clone(s.values), combinations: maps.Clone(s.combinations)}
 }
 
 // Count returns how many different values and combinations have been tried.

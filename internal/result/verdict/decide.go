@@ -232,6 +232,9 @@ func (v *Verdicts) downgradeIncompleteRun(records []Record, policy Policy) {
 
 // undecidedIn returns the applicable requirements of a part if none of them was decided, and otherwise nil.
 func (v *Verdicts) undecidedIn(p *Part, records []Record) (open []spec.ID) {
+	if len(p.Missed) > 0 {
+		return p.Missed
+	}
 	for _, g := range v.Behaviors {
 		if g.Name == p.Behavior && g.Verdict == NotTested {
 			return sixbehaviors.Named(g.Name).DefinedBy

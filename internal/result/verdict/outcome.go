@@ -146,4 +146,6 @@ type Part struct {
 	Behavior     string
 	Requirements []spec.ID
 	Records      []int
+	// Missed, if set, says that the part did not run, and lists the requirements that it would have tested.
+	Missed []spec.ID
 }

@@ -111,6 +111,7 @@ func (p *Plan) newRun() report.Run {
 	s.ExploreSeconds, s.WithoutPods, s.OfOneCluster = p.Explore.Seconds(), p.WithoutPods, p.Part
 	if p.Searches() {
 		s.Replay, s.ReportDir = p.ReplayPaths, p.ReportDir
+		s.Findings, _ = p.findingsToReplay()
 	}
 	s.ExpectationsDigest, s.Baseline = p.expectationsDigest, p.baselineRun()
 	if p.RerunOf != nil {
