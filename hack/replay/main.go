@@ -19,6 +19,7 @@ import (
 	"strings"
 	"sync"
 
+	_ "github.com/service-conformance/conformance/internal/tier/reference" // declares the faults
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
@@ -117,6 +118,8 @@ func checkTotals(counts map[outcome]int, faults int, all, dryRun bool) error {
 	}
 	fmt.Println()
 	switch {
+	case faults == 0:
+		return errors.New("no fault was tried")
 	case counts[outcomeHarnessError] > 0:
 		return fmt.Errorf("%d faults could not be tried", counts[outcomeHarnessError])
 	case counts[outcomeFalsePositive] > 0:
