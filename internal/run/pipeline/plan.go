@@ -111,6 +111,7 @@ func (p *Plan) newRun() report.Run {
 	s.ExploreSeconds, s.WithoutPods, s.OfOneCluster = p.Explore.Seconds(), p.WithoutPods, p.Part
 	if p.Searches() {
 		s.Replay, s.ReportDir = p.ReplayPaths, p.ReportDir
+		s.Findings, _ = p.findingsToReplay()
 	}
 	s.ExpectationsDigest, s.BaselineSeed, s.EveryLevel, s.RunListed = p.expectationsDigest, p.expectations.Seed, p.hasExpectationsFile(), p.RunListed
 	if p.RerunOf != nil {
