@@ -85,6 +85,7 @@ type Description struct {
 	// begins (check.FindAdmission), and puts here what it found. nil means that Services are stored as they are sent.
 	Admission *environment.Admission `json:"admission,omitempty"`
 	// Unserved are optional features that the claim only implies, and that the proxy ignores (check.FindUnserved). Their traffic is not tested.
+	// The list has spec.HostAccess if that is not declared, and the host network reaches no Service.
 	Unserved []string `json:"unserved,omitempty"`
 	// Shared is what all checks share that ask for no range of their own, and that one of them may have for itself while no other check runs: the ranges of a cluster.
 	Shared *environment.SharedRanges `json:"shared,omitempty"`

@@ -88,6 +88,7 @@ func TestCasesWithinClaims(t *testing.T) {
 		{PodName: sender, Ports: defaultPorts, Addresses: []netip.Addr{netip.MustParseAddr("10.244.1.2")}},
 	}
 	served := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
+	notServed := map[spec.Declarable]string{spec.HostAccess: "not-served", spec.Hairpin: "not-served"}
 	to := netip.MustParseAddrPort
 	for _, test := range []struct {
 		c            Case
@@ -101,10 +102,12 @@ func TestCasesWithinClaims(t *testing.T) {
 		{c: Case{From: candidate.Client{Pod: sender}, To: to("172.30.1.1:30080")}, features: []string{spec.FeatureNodePort}},
 		{c: Case{From: candidate.Client{Pod: sender}, To: to("172.30.1.1:0")}, want: spec.FeatureNodePort},
 		{c: Case{From: candidate.Client{Pod: sender}, To: to("172.30.1.1:30081"), Path: "/healthz"}},
-		{c: Case{From: Host("node-1"), To: to("10.0.0.1:80")}, want: string(spec.HostAccess)},
+		{c: Case{From: Host("node-1"), To: to("10.0.0.1:80")}},
+		{c: Case{From: Host("node-1"), To: to("10.0.0.1:80")}, declarations: notServed, want: string(spec.HostAccess)},
 		{c: Case{From: Host("node-1"), To: to("10.0.0.1:80")}, declarations: served},
 		{c: Case{From: Host("node-1"), To: to("10.244.1.1:8080")}},
-		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, want: string(spec.Hairpin)},
+		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}},
+		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, declarations: notServed, want: string(spec.Hairpin)},
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}},
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.2:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}}, // no Service from Expose has this cluster IP
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("172.30.1.1:30080")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}, features: []string{spec.FeatureNodePort}, want: string(spec.Hairpin)},

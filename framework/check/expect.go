@@ -42,6 +42,8 @@ type Case struct {
 	// ToExternalIP says that To is in spec.externalIPs, and ToLoadBalancerIP that the check put it in status.loadBalancer. They are
 	// needed only if the Service was written without Expose, Change or ChangeStatus.
 	ToExternalIP, ToLoadBalancerIP bool
+	// PathShown says that this client has reached this kind of address in the check. It must then be answered, even if the path is optional.
+	PathShown bool
 	// If none of the Essential cases can run, the requirement is not tested. Decides, if set, is the requirement that the case tests instead of the check's.
 	Essential bool
 	Decides   spec.ID

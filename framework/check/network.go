@@ -114,13 +114,20 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 }
 
 // Declared returns the value, such as "drop", of a behavior d that Kubernetes leaves open, or "" if the implementation declares
-// none. A value that a claimed profile requires overrides the declared value.
+// none. A value that a claimed profile requires overrides the declared value. Hairpin and HostAccess select the clients of most
+// checks, so they always have a value: by default what is documented, and what FindUnserved has observed.
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
-	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.description.Declarations[d] != "every-address" {
+	declared := n.description.Declarations[d]
+	switch {
+	case d == spec.Hairpin && (declared == "" || declared == "not-served" && ClaimsByName(spec.ProfileDistribution)):
 		return "cluster-ip" // the Kubernetes documentation promises that a pod can reach itself through its cluster IP
+	case d == spec.HostAccess && declared == "" && slices.Contains(n.description.Unserved, string(d)):
+		return "not-served"
+	case d == spec.HostAccess && declared == "":
+		return "served"
 	}
-	return cmp.Or(spec.RequiredBy(harness.Active.Profiles, d), n.description.Declarations[d])
+	return cmp.Or(spec.RequiredBy(harness.Active.Profiles, d), declared)
 }
 
 // AddressOf returns the first address of the given IP family, or the zero Addr if there is none.

@@ -22,7 +22,8 @@ import (
 // Kubernetes does not promise that a node intercepts traffic from its own pods and processes to an external IP. Nor does it promise
 // that for a load balancer IP, except of kube-proxy, and no load balancer stands behind the addresses that checks assign. So a missing
 // answer on these paths never fails a MUST, whether the proxy serves them for no Service or only for some. An answer from the wrong
-// endpoint does, because the documentation says how a node routes the traffic that it accepts.
+// endpoint does, because the documentation says how a node routes the traffic that it accepts. So does a traffic policy that
+// cuts off a client that was served without it (Case.PathShown).
 
 // optionalPaths maps each path to an external IP that an implementation need not serve to the SHOULD requirement that covers it, for any protocol.
 var optionalPaths = map[trafficPath]spec.ID{
@@ -49,7 +50,7 @@ func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 		p.destinationKind = spec.FeatureLoadBalancer
 	}
 	// An address of a node or a pod is never optional, because traffic to it arrives there.
-	if current == nil || p.client == "external" || n.isNodeAddress(c.To.Addr()) || n.isPodAddress(c.To) {
+	if current == nil || c.PathShown || p.client == "external" || n.isNodeAddress(c.To.Addr()) || n.isPodAddress(c.To) {
 		return p, false
 	}
 	if p.destinationKind == spec.FeatureLoadBalancer {

@@ -22,7 +22,7 @@ import (
 )
 
 // FindUnserved returns the given features that the API server accepts but the proxy ignores entirely. A feature counts as
-// ignored if it has no effect for any client, on a minimal Service whose cluster IP works.
+// ignored if it has no effect for any client, on a minimal Service whose cluster IP works. The list may include spec.HostAccess.
 func FindUnserved(ctx context.Context, c candidate.Candidate, features []string) (unserved []string, err error) {
 	what := c.Describe()
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
@@ -34,6 +34,15 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 		p := &featureProbe{cp: cp, plane: plane, description: &what, namespace: namespace}
 		if err := p.startBackendAndClients(ctx); err != nil {
 			return err
+		}
+		if slices.Contains(features, string(spec.HostAccess)) {
+			served, err := p.servesHostNetwork(ctx)
+			if err != nil {
+				return fmt.Errorf("%s: %w", spec.HostAccess, err)
+			}
+			if !served {
+				unserved = append(unserved, string(spec.HostAccess))
+			}
 		}
 		for i, feature := range verdict.ProbedFeatures() { // try them one by one, so that a bug in a later feature cannot affect an earlier one
 			if !slices.Contains(features, feature) || i >= len(p.addresses) || feature == spec.FeatureSCTP && !what.Has(spec.SCTP) {
@@ -86,42 +95,71 @@ func (p *featureProbe) startBackendAndClients(ctx context.Context) error {
 	return nil
 }
 
-func (p *featureProbe) hasEffect(ctx context.Context, feature string, address netip.Addr) (bool, error) {
-	const port = 80
-	svc := Service(strings.ToLower(feature), WithPorts(Port("tcp", corev1.ProtocolTCP, port, BackendPort)))
+const featureProbePort = 80
+
+func featureProbeService(name string) *corev1.Service {
+	svc := Service(strings.ToLower(name), WithPorts(Port("tcp", corev1.ProtocolTCP, featureProbePort, BackendPort)))
 	svc.Spec.Selector = nil
+	return svc
+}
+
+// servesHostNetwork reports whether the backend's node or another one reaches a cluster IP. A proxy that serves only one of them has a bug.
+func (p *featureProbe) servesHostNetwork(ctx context.Context) (bool, error) {
+	trial, err := p.createReachable(ctx, featureProbeService(string(spec.HostAccess)), netip.Addr{})
+	if err != nil {
+		return false, err
+	}
+	var trials []candidate.Probe
+	nodes := p.plane.Nodes()
+	for _, node := range nodes[:min(2, len(nodes))] {
+		trial.From = Host(node.Name)
+		trials = append(trials, trial)
+	}
+	return p.await(ctx, ConvergenceBound/4, trials...)
+}
+
+func (p *featureProbe) hasEffect(ctx context.Context, feature string, address netip.Addr) (bool, error) {
+	svc := featureProbeService(feature)
 	switch feature {
 	case spec.FeatureExternalIPs:
 		svc.Spec.ExternalIPs = []string{address.String()}
 	case spec.FeatureSCTP:
-		svc.Spec.Ports = append(svc.Spec.Ports, Port("sctp", corev1.ProtocolSCTP, port, BackendPort))
-	case spec.FeatureSourceRanges:
-		svc.Spec.LoadBalancerSourceRanges = []string{netip.PrefixFrom(address.Next(), address.BitLen()).String()} // a range that contains no client
-		fallthrough
+		svc.Spec.Ports = append(svc.Spec.Ports, Port("sctp", corev1.ProtocolSCTP, featureProbePort, BackendPort))
 	default:
 		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
 	}
-	svc, err := p.create(ctx, svc, address)
+	control, err := p.createReachable(ctx, svc, address)
 	if err != nil {
 		return false, err
 	}
-	clusterIP, err := netip.ParseAddr(svc.Spec.ClusterIP)
-	if err != nil {
-		return false, fmt.Errorf("cluster IP: %w", err)
-	}
-	control := candidate.Probe{From: p.clients[0], To: netip.AddrPortFrom(clusterIP, port), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: time.Second, Repeats: udpRetransmissions}
-	if works, err := p.await(ctx, ConvergenceBound, true, control); !works {
-		return false, cmp.Or(err, errors.New("the Service does not answer on its cluster IP"))
-	}
 	trials := slices.Repeat([]candidate.Probe{control}, len(p.clients))
 	for i, from := range p.clients {
-		trials[i].From, trials[i].To = from, netip.AddrPortFrom(address, port)
+		trials[i].From, trials[i].To = from, netip.AddrPortFrom(address, featureProbePort)
 	}
 	control.Protocol = corev1.ProtocolSCTP
 	if feature == spec.FeatureSCTP {
 		trials = []candidate.Probe{control}
 	}
-	return p.await(ctx, ConvergenceBound/4, feature != spec.FeatureSourceRanges, trials...)
+	return p.await(ctx, ConvergenceBound/4, trials...)
+}
+
+// createReachable creates the Service, and returns the probe with which a pod has reached its cluster IP.
+func (p *featureProbe) createReachable(ctx context.Context, svc *corev1.Service, ingress netip.Addr) (control candidate.Probe, err error) {
+	if svc, err = p.create(ctx, svc, ingress); err != nil {
+		return control, err
+	}
+	clusterIP, err := netip.ParseAddr(svc.Spec.ClusterIP)
+	if err != nil {
+		return control, fmt.Errorf("cluster IP: %w", err)
+	}
+	control = candidate.Probe{
+		From: p.clients[0], To: netip.AddrPortFrom(clusterIP, featureProbePort), Protocol: corev1.ProtocolTCP,
+		Count: 1, Timeout: time.Second, Repeats: udpRetransmissions,
+	}
+	if works, err := p.await(ctx, ConvergenceBound, control); !works {
+		return control, cmp.Or(err, errors.New("the Service does not answer on its cluster IP"))
+	}
+	return control, nil
 }
 
 func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress netip.Addr) (*corev1.Service, error) {
@@ -138,15 +176,15 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	return svc, err
 }
 
-// await reports whether the backend answers some probe within the time limit. If the parameter answered is false, it waits for an unanswered probe.
-func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered bool, probes ...candidate.Probe) (bool, error) {
+// await reports whether the backend answers some probe within the time limit.
+func (p *featureProbe) await(ctx context.Context, limit time.Duration, probes ...candidate.Probe) (bool, error) {
 	clock := &dataPlaneClock{sleep: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
 	w := wait.Wait{Limit: limit * time.Duration(max(1, p.description.Patience)), Interval: time.Second / 4}
 	result := w.Until(clock, func(bool) (met bool) {
 		outcomes, err := p.plane.Send(ctx, probes)
 		clock.err = errors.Join(clock.err, err)
 		for _, o := range outcomes {
-			met = met || answered == (o[0].Pod == p.backend.PodName)
+			met = met || o[0].Pod == p.backend.PodName
 			if o[0].Result == candidate.Broken {
 				clock.err = fmt.Errorf("send a probe: %s", o[0].Error)
 			}

@@ -51,15 +51,16 @@ func newSelftest() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "selftest",
 		Short: "verify that the checks detect injected faults, and print a scorecard",
-		Long: `Inject faults (deliberate bugs) into the reference implementation, and check five laws:
+		Long: `Inject faults (deliberate bugs) into the reference implementation, and check six laws:
 
   1. A fault that breaks a MUST exits 1, also with the capabilities of real clusters, unless it is known to escape there.
   2. A fault that breaks none exits 0.
   3. Under the baseline of one fault, a second one exits 1, unless it adds no failed case to those of the first.
   4. A fault fails the rows of the behaviors that it breaks or needs, and no other. This must hold for 95% of them.
   5. No check panics.
+  6. A proxy fault also exits 1 in a proxy that is not kube-proxy and declares nothing, unless a document allows that behavior.
 
-Law 1 covers every fault. It starts with the check that is stored for each, and searches only if that misses.
+Laws 1 and 6 cover every fault. They start with the check that is stored for each, and search only if that misses.
 The other laws run on a sample, or whole with --shard. A shard also disables optional features, which must cause no unrelated
 failure, and lists the faults that each declared value hides.
 
@@ -87,7 +88,7 @@ failure, and lists the faults that each declared value hides.
 	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
 	cmd.Flags().BoolVar(&f.listFaults, "list", false, "list the faults with the requirements that they break, and exit")
 	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
-	cmd.AddCommand(newSelftestEscapes(), newSelftestBaselines(), newSelftestVariants(), newSelftestDisturbances(), &cobra.Command{
+	cmd.AddCommand(newSelftestEscapes(), newSelftestAnotherProxy(), newSelftestBaselines(), newSelftestVariants(), newSelftestDisturbances(), &cobra.Command{
 		Use:    "worker",
 		Short:  "run self-test jobs from standard input (internal)",
 		Hidden: true,
@@ -224,6 +225,9 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool
 	}
 	o.Lenient, o.Strict = selftest.Shuffled(selftest.Lenient(o.Faults), f.seed), selftest.Shuffled(selftest.Strict(o.Faults), f.seed)
 	o.Swept = selftest.Shuffled(o.Faults, f.seed)
+	if len(f.lackingCapabilities) == 0 {
+		o.OnAnotherProxy = selftest.OfAnyProxy(o.Faults)
+	}
 	if fullTest && f.shard == "" {
 		o.Swept = o.Swept[:min(f.faultSampleSize, len(o.Swept))]
 		o.Lenient, o.Strict = o.Lenient[:min(f.faultSampleSize, len(o.Lenient))], o.Strict[:min(f.faultSampleSize, len(o.Strict))]

@@ -55,6 +55,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 		return SCTPTraffic
 	case r.hasReason(c, verdict.NeedsLoadBalancer) && slices.Contains([]spec.ID{spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster}, c.Requirements[0]) && !description.Has(spec.KubeProxy):
 		return OptionalFeature // the proxy leaves traffic from inside the cluster to the load balancer
+	case r.hasReason(c, verdict.NeedsLoadBalancer) && c.Requirements[0] == spec.ProxyPolicyKeepsExternalIP:
+		return OptionalFeature // the proxy serves no external IP to clients inside the cluster
 	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.coveredByOtherChecks(d):
 		return MoreDepth
 	}

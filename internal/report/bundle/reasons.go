@@ -60,6 +60,20 @@ func (a *resultVerifier) rejectionMessage(feature string) string {
 	return a.Candidate.Admission.Refused[feature]
 }
 
+// lastCatalogueProbingSourceRanges is the last catalogue under which a run left out source ranges that the proxy ignored.
+const lastCatalogueProbingSourceRanges = 32
+
+// mayBeUnserved reports whether the run could have left out a feature because the proxy does not serve it.
+func (a *resultVerifier) mayBeUnserved(feature string) bool {
+	if feature == string(spec.HostAccess) {
+		return a.Candidate.Declarations[spec.HostAccess] == ""
+	}
+	version := catalogues.Version(a.Catalogue)
+	probed := slices.Contains(verdict.ProbedFeatures(), feature) ||
+		feature == spec.FeatureSourceRanges && version > 0 && version <= lastCatalogueProbingSourceRanges
+	return probed && !a.claim.ListsFeature(feature)
+}
+
 func (a *resultVerifier) claimsFeature(feature string) bool {
 	return a.claim.Allows(feature, a.index.Requirements) && !slices.Contains(a.claim.Unserved, feature)
 }

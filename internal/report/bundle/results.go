@@ -44,7 +44,7 @@ func VerifyResults(r *report.Report) (findings, notes []string) {
 		return a.findings, nil
 	}
 	for _, feature := range r.Candidate.Unserved {
-		if a.claim.ListsFeature(feature) || !slices.Contains(verdict.ProbedFeatures(), feature) {
+		if !a.mayBeUnserved(feature) {
 			a.addFinding("feature %s was left out as not served, but the claim requires it", feature)
 		}
 	}

@@ -59,5 +59,5 @@ func (c *Claim) Names(p spec.Profile) bool {
 
 // ProbedFeatures returns the features that FindUnserved can try.
 func ProbedFeatures() []string {
-	return []string{spec.FeatureExternalIPs, spec.FeatureLoadBalancer, spec.FeatureSourceRanges, spec.FeatureSCTP}
+	return []string{spec.FeatureExternalIPs, spec.FeatureLoadBalancer, spec.FeatureSCTP}
 }

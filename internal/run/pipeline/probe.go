@@ -54,7 +54,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 		if what.Unserved, err = p.Unserved(ctx, describedCandidate{c, what}); err != nil {
 			fmt.Fprintf(p.Out, "warning: cannot determine which optional features the proxy serves, so all are tested: %v\n", err)
 		} else if len(what.Unserved) > 0 {
-			fmt.Fprintf(p.Out, "note: accepted by the API server, but not served and so not tested with traffic: %s\n", strings.Join(what.Unserved, ", "))
+			fmt.Fprintf(p.Out, "note: not served by the proxy, and so not tested with traffic: %s\n", strings.Join(what.Unserved, ", "))
 		}
 	}
 	if err := network.Wait(); err != nil && !candidate.IsUnavailable(err) {

@@ -12,7 +12,7 @@ import (
 )
 
 // Unserved probes the proxy, and returns the optional features that it ignores. It probes only the features that the user claims
-// implicitly, without listing them by name.
+// implicitly, without listing them by name, and access from the host network unless that is declared.
 func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]string, error) {
 	what := c.Describe()
 	var forbidden []string
@@ -23,6 +23,9 @@ func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]stri
 		forbidden = append(forbidden, spec.FeatureLoadBalancer)
 	}
 	implied := slices.DeleteFunc(spec.Default().FeaturesWithout(forbidden...), func(f string) bool { return !s.Claims(f) || s.claim().ListsFeature(f) })
+	if what.Declarations[spec.HostAccess] == "" && !what.Admission.Restricts(environment.NoHostNetwork) {
+		implied = append(implied, string(spec.HostAccess))
+	}
 	if len(implied) == 0 || !what.Has(spec.DataPlane) {
 		return nil, nil
 	}

@@ -81,6 +81,7 @@ func (c *Card) Summary() (text string, passed bool) {
 	law(3, 100, "second faults exit 1 under a baseline (law 3)")
 	law(4, minExactBehaviorPercent, "faults fail exactly their rows (law 4)")
 	law(5, 100, "runs with faults have no panic (law 5)")
+	law(6, 100, "faults caught in another proxy that declares nothing (law 6)")
 	add(len(filter(c.Ablations, func(a Ablation) bool { return a.Problem == "" })), len(c.Ablations), 100, "features isolated")
 	add(len(filter(c.Declared, func(v DeclaredValue) bool { return v.Problem == "" })), len(c.Declared), 100, "declared values keep a test")
 	add(len(c.FailsWith), len(c.FailsWith)+len(c.NeverFailed), 100, "checks fail with some fault")

@@ -25,6 +25,8 @@ type job struct {
 	// overrides what the reference says that it does. An empty value removes the declaration.
 	Behaviors map[spec.Declarable]string `json:"behaviors,omitempty"`
 	Declared  map[spec.Declarable]string `json:"declared,omitempty"`
+	// AnotherProxy makes the reference a proxy that is not kube-proxy, and that declares nothing.
+	AnotherProxy bool `json:"anotherProxy,omitempty"`
 	// Setup, if set, is the cluster that the reference imitates.
 	Setup *Setup `json:"setup,omitempty"`
 	Slow  bool   `json:"slow,omitempty"`

@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
-// Trial is the result of testing one rule of the self-test (laws 2 to 5 in the package comment) with one injected fault or a pair of faults.
+// Trial is the result of testing one rule of the self-test (laws 2 to 6 in the package comment) with one injected fault or a pair of faults.
 type Trial struct {
 	Law    int      `json:"law"`
 	Faults []string `json:"faults"`

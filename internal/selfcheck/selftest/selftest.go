@@ -1,10 +1,11 @@
-// Package selftest tests the checks by injecting deliberate bugs (faults) into the reference implementation. It enforces five rules, called laws:
+// Package selftest tests the checks by injecting deliberate bugs (faults) into the reference implementation. It enforces six rules, called laws:
 //
 //  1. A run with a fault that breaks a MUST exits 1.
 //  2. A run with a fault that breaks no MUST exits 0.
 //  3. A run with two faults and the baseline of the first exits 1, unless the second adds no failed case.
 //  4. The summary of a run shows as failed the behaviors (sixbehaviors.Behavior) that its fault breaks or depends on, and no others.
 //  5. No check panics, whatever the faults.
+//  6. Law 1 also holds for a proxy that is not kube-proxy and declares nothing, unless a document allows what the fault does.
 //
 // A complete self-test also requires that every check fails with some fault. Start at Run.
 package selftest
@@ -48,6 +49,8 @@ type Options struct {
 	Seed            uint64
 	// Swept faults run against every check that they can affect, to find panics (law 5).
 	Swept []*fault.Fault
+	// OnAnotherProxy lists the faults to inject into a proxy that is not kube-proxy and declares nothing (law 6).
+	OnAnotherProxy []*fault.Fault
 	// Without lists the features to disable in the reference, one at a time.
 	Without []string
 	// Lacks lists spec.DataPlaneCapabilities to remove from the reference, to imitate a cluster without them.
@@ -108,6 +111,7 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 		func() { forEachConcurrently(o.Without, func(feature string) { s.testWithoutFeature(ctx, feature) }) },
 		func() { forEachConcurrently(o.Declarations, func(d spec.Declarable) { s.testDeclaredValues(ctx, d) }) },
 		func() { forEachConcurrently(o.Audited, func(f *fault.Fault) { s.verifyUnaffectedChecksPass(ctx, f) }) },
+		func() { s.testAnotherProxy(ctx) },
 		func() { s.verifyChecksCanFail(ctx) },
 	}, func(part func()) { part() })
 	s.card.sortAndCountResults(&o)

@@ -76,10 +76,13 @@ func prepareJob(j *job) (*runningJob, error) {
 	var c candidate.Candidate
 	o := reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Behaviors: j.Behaviors, Apart: true, Seed: seed}
 	selection := runner.Selection{Features: j.Features, Slow: j.Slow}
-	if j.Setup != nil {
+	switch {
+	case j.Setup != nil:
 		selection = j.Setup.selection()
 		c, err = j.Setup.Imitate(o)
-	} else {
+	case j.AnotherProxy:
+		c, err = newUndeclaredProxy(o, &selection)
+	default:
 		c, err = reference.New(o)
 	}
 	if err != nil {

@@ -28,7 +28,7 @@ type payloadTransfer struct {
 
 // A payload sent through a Service arrives as if it had been sent directly to the pod (Kubernetes docs, "Virtual IPs").
 var deliversPayload = rulebook.Rule(registry, "payload-carried", func(*payloadTransfer) bool { return true },
-	spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks, spec.ProxyPacketSizes)
+	spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyStreamIntact, spec.ProxyNarrowLinks, spec.ProxyPacketSizes)
 
 // A Service can forward to endpoints outside the cluster (Kubernetes docs, "Services without selectors").
 var reachesExternalBackends = rulebook.Rule(registry, "outside-backends-reached", func(*sender) bool { return true }, spec.ProxyOutsideBackends)

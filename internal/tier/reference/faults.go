@@ -255,7 +255,7 @@ var packetFaults = []faultEdit{
 			return c.isFromOutsideToBalancer && c.crossesNodes && c.payloadSize > maxUnfragmentedPayload
 		})},
 	{fault.New("streams-cut", "A stream through a Service stalls after 64 KiB.",
-		spec.ProxyLargeStreams), dropTransfersIf(func(c *payloadTransfer) bool {
+		spec.ProxyLargeStreams, spec.ProxyStreamIntact), dropTransfersIf(func(c *payloadTransfer) bool {
 		return c.protocol == corev1.ProtocolTCP && c.payloadSize > stalledStreamSize
 	})},
 	{fault.New("too-big-untold-to-clients", "A client gets no ICMP error when its packets exceed the MTU of the backend's link.",

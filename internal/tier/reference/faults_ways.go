@@ -50,7 +50,7 @@ var pathFaults = []faultEdit{
 		return p.hasLocalExternalPolicy && p.fromHost() && p.isOnEndpointNode() && p.kind == proxy.LoadBalancer
 	})},
 	{fault.New("local-pod-external-ip", "With externalTrafficPolicy Local, Pods cannot reach external IPs.",
-		spec.ProxyExternalIPFromPod), blockPathsIf(func(p *trafficPath) bool {
+		spec.ProxyPolicyKeepsExternalIP, spec.ProxyExternalLocalFromCluster, spec.ProxyExternalIPFromPod), blockPathsIf(func(p *trafficPath) bool {
 		return p.hasLocalExternalPolicy && p.fromPod() && p.kind == proxy.ExternalIP
 	})},
 	{fault.New("local-host-far", "With externalTrafficPolicy Local, a node can reach only local endpoints through external IPs and load balancer IPs.",

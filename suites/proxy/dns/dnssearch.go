@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("the DNS search list of a pod", func() {
 	check.It(spec.ProxyDNSSearchPathHostNetwork, "resolves short Service names in a hostNetwork pod with dnsPolicy ClusterFirstWithHostNet",
 		func(ctx context.Context, net *check.Network) {
 			if net.Declared(spec.HostAccess) != "served" {
-				check.LeaveUnjudged(check.ByImplementation, "a hostNetwork pod reaches the cluster DNS through its cluster IP, and host-access is not declared")
+				check.LeaveUnjudged(check.ByImplementation, "a hostNetwork pod reaches the cluster DNS through its cluster IP, and the host network is not served")
 			}
 			expectShortNamesResolve(ctx, net, candidate.Pod{HostNetwork: true})
 		})

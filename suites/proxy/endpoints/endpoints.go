@@ -57,6 +57,8 @@ var _ = ginkgo.Describe("endpoints", func() {
 			}
 			pods := kit.Listening(ctx, net, "app", numbers, net.Node(0), net.Node(1), net.Node(2))
 			svc := kit.ExposeSelectorless(ctx, net, "app")
+			client := net.ClientPod(ctx, net.Node(0))
+			clients := []candidate.Client{client, check.FromPod(pods[2]), check.Host(net.Node(1))}
 			for i, n := range numbers {
 				slice := net.Slice(svc, pods...)
 				for k := range slice.Ports {
@@ -64,10 +66,9 @@ var _ = ginkgo.Describe("endpoints", func() {
 				}
 				net.CreateSlice(ctx, slice)
 				if i == 1 {
-					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers[:2]), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
+					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers[:2]), clients...)...)
 				}
 			}
-			client := net.ClientPod(ctx, net.Node(0))
 			kit.Settled(ctx, net, pods[0], client) // wait for the proxy first, so that the many probes below need no retry
 			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers), client)...)
 		})

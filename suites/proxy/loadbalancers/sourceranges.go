@@ -2,6 +2,7 @@ package loadbalancers
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -42,6 +43,39 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 			net.Change(ctx, svc.Name, `{"spec":{"loadBalancerSourceRanges":null}}`)
 			net.Expect(ctx, "loadBalancerSourceRanges is removed", slices.Concat(
 				kit.Calls(clients[0], a, each), kit.Calls(inside, a, each), kit.Calls(clients[1], a, each), untouched)...)
+		})
+
+	check.It(spec.ProxyLoadBalancerSourceRangesAdmit, "serves allowed clients, node ports and the cluster IP while loadBalancerSourceRanges is set, changed and removed",
+		func(ctx context.Context, net *check.Network) {
+			pods, inside := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(1))
+			outside, served := check.Outside(net.Node(0)), check.AnsweredBy(pods...)
+			allowed := []netip.Prefix{kit.SingleAddress(kit.OwnAddress(ctx, net, inside, pods[0]))}
+			if net.Has(spec.RoutedClient) {
+				allowed = append(allowed, kit.SingleAddress(kit.OwnAddress(ctx, net, outside, pods[0])))
+			}
+			svc, a := net.Expose(ctx, kit.Exposed("app", kit.Balanced())), []netip.Addr{net.ExternalAddress()}
+			kit.Announce(ctx, net, svc, a...)
+			nobody := kit.SingleAddress(a[0]) // no client has the load balancer's address
+			balancer := kit.ToOutside(a, served, inside, outside)
+			others := append(kit.ClusterIPCalls(svc, served, inside), kit.Arrivals(net, 0, svc, nil, served)...)
+			net.Expect(ctx, "the Service is created", slices.Concat(balancer, others)...)
+			for _, step := range []struct {
+				what   string
+				ranges []netip.Prefix
+				cases  []check.Case
+			}{
+				{"loadBalancerSourceRanges is set to the clients' addresses", allowed, slices.Concat(balancer, others)},
+				{"loadBalancerSourceRanges changes to contain no client", []netip.Prefix{nobody}, others},
+				{"the clients' addresses are added to loadBalancerSourceRanges", append(allowed, nobody), slices.Concat(balancer, others)},
+				{"loadBalancerSourceRanges is removed", nil, slices.Concat(balancer, others)},
+			} {
+				ranges, err := json.Marshal(step.ranges)
+				check.Must(err)
+				net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"loadBalancerSourceRanges":%s}}`, ranges))
+				// The cases hold before the change too, so wait until both nodes serve a newer Service.
+				caughtUp := kit.CaughtUp(ctx, net, pods[0], inside, check.Host(net.Node(0)))
+				net.Expect(ctx, step.what, slices.Concat(step.cases, caughtUp)...)
+			}
 		})
 
 	check.It(spec.ProxyLoadBalancerSourceRangesZero, "admits every client when loadBalancerSourceRanges contains a /0 CIDR",

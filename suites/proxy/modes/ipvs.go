@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 				check.NeedOtherServiceCIDR("(IPv4)", "the check adds IPVS virtual servers for IPv4 only")
 			}
 			if net.Declared(spec.HostAccess) != "served" {
-				check.LeaveUnjudged(check.ByImplementation, "a manually added virtual server is reachable only from host processes, and host-access is not declared")
+				check.LeaveUnjudged(check.ByImplementation, "a manually added virtual server is reachable only from host processes, and the host network is not served")
 			}
 			const tries = 5
 			node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{SyncPeriod: shortSyncPeriod.String()})

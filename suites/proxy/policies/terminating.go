@@ -219,6 +219,29 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			When("a pod starts terminating", Terminating(A0)).Then(traffic.Of("cluster").Gets(EachOf(B0, A1)), traffic.Of("local").Gets(AnyOf(B0))),
 		}})
 
+	inside, outside := Pods(0).To(ClusterIP).Port(0), Outside(0).To(NodePort).Port(0)
+	engine.Declare(engine.Row{ID: "proxy-terminating-avoided-4", Requirement: spec.ProxyTerminatingAvoided,
+		Options: engine.Options{check.MayFail(spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints)},
+		Title:   "stops using a node's terminating endpoint with a Local traffic policy once the node gets a ready one", Steps: Steps{
+			// A proxy may use the terminating endpoint here, or drop the traffic.
+			When("a node's only endpoint is terminating",
+				Service("app", Endpoints(A0.Draining(), A1), TypeNodePort, InternalLocal, ExternalLocal)).Then(
+				inside.Gets(NoneOf(A1)).About(spec.ProxyInternalLocalNodeEndpoints),
+				outside.Gets(NoneOf(A1)).About(spec.ProxyExternalLocalNodeEndpoints)).SeenBy(Pods(0)),
+			When("the node gets a ready endpoint", Service("app", Endpoints(A0.Draining(), B0, A1))).Then(inside.And(outside).Gets(AnyOf(B0))),
+		}})
+
+	// With publishNotReadyAddresses, the EndpointSlice controller keeps a terminating pod ready, whether or not it passes its readiness probe.
+	serving, notServing := A0.Conditions(new(true), new(true), new(true)), A0.Conditions(new(true), new(false), new(true))
+	published, bothLocal := All(PublishNotReady, TypeNodePort), All(InternalLocal, ExternalLocal)
+	engine.Declare(engine.Row{ID: "proxy-policy-ready-backends-2", Requirement: spec.ProxyPolicyReadyBackends,
+		Title: "sends traffic to a terminating endpoint that publishNotReadyAddresses keeps ready, with Cluster and Local traffic policies", Steps: Steps{
+			When("Services are created whose only endpoint is ready and terminating",
+				Service("serving", published, Endpoints(serving)), Service("not-serving", published, Endpoints(notServing)),
+				Service("local", published, bothLocal, Endpoints(notServing))).Then(
+				inside.And(outside).Of("serving", "not-serving", "local").Gets(AnyOf(A0))),
+		}})
+
 	traffic = Pods(2).To(ClusterIP).Port(0).And(Outside(2).To(NodePort))
 	engine.Declare(engine.Row{ID: "proxy-terminating-cluster-used-3", Requirement: spec.ProxyTerminatingClusterUsed, Options: engine.Options{check.KeepsTimeline()},
 		Title: "sends traffic to terminating pods with a Cluster traffic policy when all pods are terminating", Steps: Steps{

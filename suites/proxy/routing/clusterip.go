@@ -67,11 +67,12 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			check.Concurrently(2, func(i int) {
 				pods[i] = net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Namespace: []string{home, other}[i], Name: "backend"}, Node: net.Node(i)})
 			})
+			clients := []candidate.Client{net.ClientPod(ctx, net.Node(0)), check.FromPod(pods[0]), check.FromPod(pods[1]), check.Host(net.Node(2))}
 			var cases []check.Case
 			for i, ns := range []string{home, other} {
 				svc := kit.ExposeSelectorless(ctx, net, "app", check.InNamespace(ns))
 				net.CreateSlice(ctx, net.Slice(svc, pods[i]))
-				cases = append(cases, kit.ToClusterIP(svc, kit.OnlyBy(2, pods[i]), check.FromPod(pods[0]), check.FromPod(pods[1]), check.Host(net.Node(2)))...)
+				cases = append(cases, kit.ToClusterIP(svc, kit.OnlyBy(2, pods[i]), clients...)...)
 			}
 			net.Expect(ctx, "a Service of the same name is created in two namespaces", cases...)
 		})

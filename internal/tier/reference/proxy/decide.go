@@ -224,7 +224,7 @@ var (
 			r, err := netip.ParsePrefix(text)
 			return err == nil && inSourceRange.In(c.book).Do(r, c.Source.Addr())
 		})
-	}, spec.ProxyLoadBalancerSourceRanges)
+	}, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesAdmit)
 
 	// loadBalancerSourceRanges applies only to load balancer IPs.
 	sourceRangesApply = rulebook.Rule(registry, "proxy-source-ranges-of-load-balancer", func(c *connection) bool {

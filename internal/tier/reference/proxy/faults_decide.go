@@ -121,7 +121,8 @@ var packetMatchingFaults = []faultEdit{
 	// Faults in loadBalancerSourceRanges.
 	{fault.New("source-ranges-ignored", "loadBalancerSourceRanges is not enforced.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) { sourceRangesApply.In(b).Off() }},
-	{fault.New("source-ranges-on-node-ports", "loadBalancerSourceRanges also restricts node ports.", spec.ProxyLoadBalancerSourceRanges), func(b *book) {
+	{fault.New("source-ranges-on-node-ports", "loadBalancerSourceRanges also restricts node ports.",
+		spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesAdmit), func(b *book) {
 		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || c.dest.kind == NodePort }
 		})

@@ -16,11 +16,13 @@ import (
 
 var healthCheckFaults = []faultEdit{
 	{fault.New("health-check-counts-terminating", "The health check counts terminating endpoints.",
-		spec.ProxyTerminatingHealthCheckFails), func(b *book) {
-		countsForHealthCheck.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
-			return func(n *Node, e *Endpoint) bool { return right(n, e) || e.Terminating && e.Serving && n.isLocal(e) }
-		})
-	}},
+		spec.ProxyTerminatingHealthCheckFails), countTerminatingAsHealthy},
+	{fault.New("healthy-node-drops", "A node whose endpoints are all terminating drops their traffic, and still passes its health check.",
+		spec.ProxyHealthCheckHealthyServes, spec.ProxyTerminatingHealthCheckFails, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains),
+		func(b *book) {
+			countTerminatingAsHealthy(b)
+			localPolicyFallback.In(b).Off()
+		}},
 	{fault.New("health-check-first-port", "The health check counts only the endpoints of the first port.",
 		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
 		portsForHealthCheck.In(b).Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
@@ -122,4 +124,10 @@ var proxyHealthFaults = []faultEdit{
 
 func replaceMetric(r rule.Rule[metricRule], faulty metricRule) func(*book) {
 	return func(b *book) { metricRules.Find(b, r).Replace(faulty) }
+}
+
+func countTerminatingAsHealthy(b *book) {
+	countsForHealthCheck.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
+		return func(n *Node, e *Endpoint) bool { return right(n, e) || e.Terminating && e.Serving && n.isLocal(e) }
+	})
 }

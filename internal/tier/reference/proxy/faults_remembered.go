@@ -80,7 +80,7 @@ var statefulFaults = []faultEdit{
 		})
 	}},
 	{fault.New("source-ranges-change-refuses", "After loadBalancerSourceRanges changes, all clients are blocked.",
-		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
+		spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesAdmit), func(b *book) {
 		changed := trackMatchingServices(b, func(was, now *service) bool {
 			return was != nil && !reflect.DeepEqual(was.Spec.LoadBalancerSourceRanges, now.Spec.LoadBalancerSourceRanges)
 		})

@@ -67,6 +67,17 @@ var policyFaults = []faultEdit{
 	}},
 	{fault.New("external-local-from-inside", "externalTrafficPolicy Local also applies to traffic from inside the cluster.",
 		spec.ProxyExternalLocalFromCluster), func(b *book) { isExternalTraffic.In(b).Replace(func(*connection) bool { return true }) }},
+	{fault.New("one-local-policy-refuses-inside", "If exactly one traffic policy is Local, external IPs refuse clients inside the cluster.",
+		spec.ProxyPolicyKeepsExternalIP, spec.ProxyExternalLocalFromCluster), func(b *book) {
+		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+				if s := c.serviceSpec(); c.Inside && c.dest.kind == ExternalIP && hasLocalPolicy(s, ClusterIP) != hasLocalPolicy(s, ExternalIP) {
+					return nil, Refuse
+				}
+				return right(c, all)
+			}
+		})
+	}},
 	{fault.New("distribution-before-local", "trafficDistribution takes precedence over a Local traffic policy.",
 		spec.ProxyTrafficDistributionLocalFirst), func(b *book) {
 		undistributed := func(right connectionPredicate) connectionPredicate {
@@ -184,6 +195,12 @@ var eligibilityFaults = []faultEdit{
 		treatAsReadyIf(func(e *Endpoint) bool { return !e.Terminating })},
 	{fault.New("terminating-mixed-with-ready", "Terminating endpoints receive connections even if ready endpoints exist.",
 		spec.ProxyTerminatingAvoided), treatAsReadyIf(func(e *Endpoint) bool { return e.Serving && e.Terminating })},
+	{fault.New("ready-terminating-unused", "An endpoint that is both ready and terminating, as with publishNotReadyAddresses, counts as not ready.",
+		spec.ProxyPolicyReadyBackends, spec.ProxyPublishNotReadyTraffic), func(b *book) {
+		isReadyEndpoint.In(b).Wrap(func(right func(*Endpoint) bool) func(*Endpoint) bool {
+			return func(e *Endpoint) bool { return right(e) && !e.Terminating }
+		})
+	}},
 	{fault.New("local-fallback-outlasts-rollout", "Under a Local policy, a node that has fallen back to terminating endpoints keeps them when a ready one appears.",
 		spec.ProxyTerminatingAvoided), func(b *book) {
 		var fellBack sync.Map

@@ -47,7 +47,7 @@ func (n *Node) HealthCheck(at netip.AddrPort, path string, isPortTaken bool) *ca
 var (
 	countsForHealthCheck = rulebook.Rule(registry, "proxy-health-check-counts-ready", func(n *Node, e *Endpoint) bool {
 		return e.Ready && n.isLocal(e)
-	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails)
+	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails, spec.ProxyHealthCheckHealthyServes)
 
 	isHealthCheckOfIPv6 = rulebook.Rule(registry, "proxy-health-check-own-family", func(_ *service, asked netip.Addr) bool { return asked.Unmap().Is6() }, spec.ProxyHealthCheckPerFamily)
 

@@ -45,7 +45,7 @@ var (
 	// Traffic from inside the cluster to a Service's external addresses always follows the Cluster policy.
 	isExternalTraffic = rulebook.Rule(registry, "proxy-external-policy-of-outside-traffic", func(c *connection) bool {
 		return !c.Inside
-	}, spec.ProxyExternalLocalFromCluster)
+	}, spec.ProxyExternalLocalFromCluster, spec.ProxyPolicyKeepsExternalIP)
 
 	// Under the Cluster policy, every node serves the Service and may pick an endpoint on any node.
 	applyClusterPolicy = rulebook.Rule(registry, "proxy-policy-cluster", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
