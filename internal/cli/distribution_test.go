@@ -53,7 +53,10 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 }
 
 func TestOnlyAnImpliedFeatureCanBeUnserved(t *testing.T) {
-	for feature, valid := range map[string]bool{spec.FeatureExternalIPs: true, spec.FeatureSCTP: false, spec.FeatureHealthCheckNodePort: false} {
+	for feature, valid := range map[string]bool{
+		spec.FeatureExternalIPs: true, string(spec.HostAccess): true,
+		spec.FeatureSCTP: false, spec.FeatureHealthCheckNodePort: false, spec.FeatureSourceRanges: false,
+	} {
 		run := report.Run{Selection: &report.Selection{Profiles: []spec.Profile{spec.ProfileDistribution, spec.FeatureSCTP}, Focus: []string{"none"}}}
 		run.Candidate.Unserved = []string{feature}
 		findings, _ := bundle.VerifyResults(report.Build(run, nil))

@@ -71,10 +71,12 @@ func (s *session) testAnotherProxy(ctx context.Context) {
 		j, t := s.jobForFault(f), Trial{Law: 6, Faults: []string{f.Name}}
 		j.AnotherProxy, j.Until = true, &stopCondition{FailsRun: true}
 		choice := allowedChoice(f.Name)
-		id, found := s.findCatchingCheck(j, f, checks, s.catchingCheckID(f), choice == "")
+		id, found := s.findCatchingCheck(j, f, checks, s.catchingCheckID(f), false)
 		switch {
 		case id == "" && choice == "":
-			t.Problem = "the run does not fail: " + whyEscaped(found.report(), s.catchingCheckID(f))
+			if j.Only = itemKeys(checks); !s.run(j).Caught {
+				t.Problem = "the run does not fail: " + whyEscaped(found.report(), s.catchingCheckID(f))
+			}
 		case id != "" && choice != "":
 			t.Problem = "it is listed as an allowed choice, but fails " + id
 		default:

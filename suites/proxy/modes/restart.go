@@ -18,6 +18,7 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
+			watcher := net.Watcher(ctx, check.Host(node.Name))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			for i := range 20 { // many Services make it likely to catch a proxy that writes its rules before it has listed all Services
 				net.Expose(ctx, kit.Exposed(fmt.Sprintf("more-%d", i), kit.Selecting("app")))
@@ -39,12 +40,12 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			late := net.Expose(ctx, kit.Exposed("late", kit.Selecting("app")))
 			kit.EveryRequest(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				net.Expect(ctx, "the proxy is started", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(late, kit.ExposedPort), Want: each})
+				net.Expect(ctx, "the proxy is started", check.Case{From: watcher, To: check.ServiceAddress(late, kit.ExposedPort), Want: each})
 			}, kit.Connections(paths(by))...)
 			kit.EveryRequest(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 				later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
-				net.Expect(ctx, "the proxy is restarted", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(later, kit.ExposedPort), Want: each})
+				net.Expect(ctx, "the proxy is restarted", check.Case{From: watcher, To: check.ServiceAddress(later, kit.ExposedPort), Want: each})
 			}, kit.Connections(paths(by))...)
 			net.ExpectNow(ctx, "the proxy has been restarted", append(paths(by), held)...)
 			net.Expect(ctx, "the proxy has been restarted", paths(each)...)
@@ -54,6 +55,7 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2), node.Name, node.Name), net.ClientPod(ctx, node.Name)
+			watcher := net.Watcher(ctx, check.Host(node.Name))
 			svc := kit.ExposeSelectorless(ctx, net, "app")
 			createSlicePerPod(ctx, net, svc, pods)
 			callers := []candidate.Client{client, check.Host(node.Name)}
@@ -69,7 +71,7 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			for _, what := range []string{"started", "restarted"} {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 				marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), kit.Selecting("app")))
-				net.Expect(ctx, "the proxy is "+what, check.Case{From: check.Host(node.Name), To: check.ServiceAddress(marker, kit.ExposedPort), Want: check.AnsweredByEach(pods...)})
+				net.Expect(ctx, "the proxy is "+what, check.Case{From: watcher, To: check.ServiceAddress(marker, kit.ExposedPort), Want: check.AnsweredByEach(pods...)})
 				net.ExpectNow(ctx, "the proxy has been "+what, held...)
 			}
 			net.Expect(ctx, "the proxy has been restarted", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)
