@@ -38,7 +38,8 @@ var _ = ginkgo.Describe("a TCP stream", func() {
 				}
 				c := plain[i]
 				c.Wire, c.Want = candidate.Stream, intactStream(pod)
-				if !c.Want.Met(net.Send(ctx, candidate.Probe{From: c.From, To: direct, Protocol: corev1.ProtocolTCP, Wire: c.Wire})[0]) {
+				control := candidate.Probe{From: c.From, To: direct, Protocol: corev1.ProtocolTCP, Wire: c.Wire}
+				if !net.Poll(ctx, check.ConvergenceBound, func() bool { return c.Want.Met(net.Send(ctx, control)[0]) }) {
 					check.Abort("positive control: a stream from the %s to the IP of pod %s does not arrive; check the pod network", c.From, pod.Name)
 				}
 				streams = append(streams, c)
