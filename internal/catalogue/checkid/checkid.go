@@ -3,6 +3,7 @@
 package checkid
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	yamlv3 "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
@@ -126,6 +128,10 @@ const fileHeader = `# The titles of the checks of each requirement. A check's ID
 
 // YAML returns the content of fixtures/checknames.yaml.
 func (l List) YAML() ([]byte, error) {
-	data, err := yaml.Marshal(l)
-	return append([]byte(fileHeader), data...), err
+	text := bytes.NewBufferString(fileHeader)
+	encoder := yamlv3.NewEncoder(text) // unlike yaml.Marshal, it keeps each title on one line
+	encoder.SetIndent(2)
+	encoder.CompactSeqIndent()
+	err := errors.Join(encoder.Encode(l), encoder.Close())
+	return text.Bytes(), err
 }
