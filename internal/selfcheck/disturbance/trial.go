@@ -113,6 +113,8 @@ func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong [
 	for _, q := range plain.Requirements {
 		is := now[q.ID].Verdict
 		mayDiffer := variants && (faulty || q.Level != spec.Must || slices.Contains([]result.Verdict{is, q.Verdict}, result.NotApplicable))
+		// This requirement is about clients that a variant need not serve at all.
+		mayDiffer = mayDiffer || variants && q.ID == spec.ProxyPolicyKeepsExternalIP && is == result.NotJudged && now[q.ID].OutOfScope
 		if is != q.Verdict && !mayDiffer {
 			wrong = append(wrong, fmt.Sprintf("%s was %s, and is %s", q.ID, q.Verdict, is))
 		}
