@@ -717,7 +717,7 @@ var checkRuns = sync.OnceValue(func() map[string]checkRun {
 	formatter.ColorableStdOut = io.Discard
 	defer func() { formatter.ColorableStdOut = out; fakeCandidate.api.Close() }()
 	all := map[string]checkRun{}
-	harness.Run(failureIgnoringT{}, harness.Setup{Candidate: fakeCandidate, KnownBugs: []bug.Known{{Check: neverHoldsCheckName, Listed: true}}, Sink: func(e result.Event) {
+	harness.Run(failureIgnoringT{}, harness.Setup{Candidate: fakeCandidate, KnownBugs: []bug.Known{{Checks: neverHoldsCheckName}}, Sink: func(e result.Event) {
 		if e.Result != nil {
 			all[e.Check] = checkRun{e.Result, len(all), fakeCandidate.calls, fakeCandidate.virtualTime}
 		}
