@@ -66,7 +66,7 @@ func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdi
 	t.Helper()
 	level := spec.Default().Get(id).Level
 	fail := t.Errorf
-	if level != spec.Must {
+	if level != spec.Must && c.Effect != result.NonConformant { // with an expectations file, any level fails
 		fail = t.Logf
 	}
 	switch {

@@ -31,6 +31,8 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 	const must, should, name = spec.APIPortNamesUnique, spec.AllocNodePortRandom, "the check"
 	unmet := &result.Failure{Message: "expected 1, observed 2", Location: "a.go:1"}
 	deviation := report.Expectations{Deviations: []report.Expectation{{Requirement: must, Reason: "it never did", Own: true}}}
+	withFile := report.Run{Selection: &report.Selection{EveryLevel: true}}
+	strict := report.Expectations{Deviations: deviation.Deviations, FailOnUnexpectedPass: true}
 	for about, c := range map[string]struct {
 		id              spec.ID
 		result          result.Result
@@ -38,18 +40,19 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 		failed, skipped bool
 		want            string
 	}{
-		"met":                 {id: must, result: result.Result{Verdict: result.Conformant}},
-		"a MUST is not met":   {id: must, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, failed: true, want: "expected 1, observed 2"},
-		"a SHOULD is not met": {id: should, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, want: "failed (SHOULD)"},
-		"known deviation":     {id: must, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, run: report.Run{Expectations: deviation}, want: "known deviation: the check: it never did"},
-		"it has gone":         {id: must, result: result.Result{Verdict: result.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "update the list: it never did"},
-		"not judged":          {id: must, result: result.Result{Verdict: result.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not tested: it takes long (needs --slow)"},
-		"not applicable":      {id: must, result: result.Result{Verdict: result.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
-		"unknown":             {id: must, result: result.Result{Verdict: result.Unknown, Reason: "connection refused"}, failed: true, want: "there is a problem in the test environment: connection refused"},
-		"interrupted":         {id: must, result: result.Result{Verdict: result.Unknown, Outcomes: []result.Outcome{{Requirement: must, State: verdict.Inconclusive, Reason: verdict.Interrupted}}}, failed: true, want: "the run was interrupted"},
-		"undecided":           {id: must, result: result.Result{Verdict: result.NonConformant, Requirements: []spec.ID{should}, Failure: &result.Failure{Message: "no", Violated: []spec.ID{should}, Undecided: []spec.ID{must}}}, failed: true, want: "the check stopped at an earlier failed assertion: no"},
-		"it did not run":      {id: must, result: result.Result{Check: "another", Verdict: result.Conformant}, failed: true, want: "the run has no result"},
-		"it no longer ran":    {id: must, result: result.Result{Check: "another", Verdict: result.Conformant}, run: report.Run{Interrupted: true}, failed: true, want: "interrupted before this check"},
+		"met":                  {id: must, result: result.Result{Verdict: result.Conformant}},
+		"a MUST is not met":    {id: must, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, failed: true, want: "expected 1, observed 2"},
+		"a SHOULD is not met":  {id: should, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, want: "failed (SHOULD)"},
+		"a SHOULD with a file": {id: should, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, run: withFile, failed: true, want: "failed (SHOULD)"},
+		"known deviation":      {id: must, result: result.Result{Verdict: result.NonConformant, Failure: unmet}, run: report.Run{Expectations: deviation}, want: "known deviation: the check: it never did"},
+		"it has gone":          {id: must, result: result.Result{Verdict: result.Conformant}, run: report.Run{Expectations: strict}, failed: true, want: "update the list: it never did"},
+		"not judged":           {id: must, result: result.Result{Verdict: result.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not tested: it takes long (needs --slow)"},
+		"not applicable":       {id: must, result: result.Result{Verdict: result.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
+		"unknown":              {id: must, result: result.Result{Verdict: result.Unknown, Reason: "connection refused"}, failed: true, want: "there is a problem in the test environment: connection refused"},
+		"interrupted":          {id: must, result: result.Result{Verdict: result.Unknown, Outcomes: []result.Outcome{{Requirement: must, State: verdict.Inconclusive, Reason: verdict.Interrupted}}}, failed: true, want: "the run was interrupted"},
+		"undecided":            {id: must, result: result.Result{Verdict: result.NonConformant, Requirements: []spec.ID{should}, Failure: &result.Failure{Message: "no", Violated: []spec.ID{should}, Undecided: []spec.ID{must}}}, failed: true, want: "the check stopped at an earlier failed assertion: no"},
+		"it did not run":       {id: must, result: result.Result{Check: "another", Verdict: result.Conformant}, failed: true, want: "the run has no result"},
+		"it no longer ran":     {id: must, result: result.Result{Check: "another", Verdict: result.Conformant}, run: report.Run{Interrupted: true}, failed: true, want: "interrupted before this check"},
 	} {
 		t.Run(about, func(t *testing.T) {
 			if c.result.Check == "" {

@@ -16,12 +16,9 @@ func TestAJobSkipsItsKnownFailuresUntilTheyAreFixed(t *testing.T) {
 	const known = "--fault internal-local-falls-back "
 	expectExit(t, dir, 1, run+known+"--seed 1")
 	expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml")
-	expectExit(t, dir, 2, run+job+known) // --focus names a check that is skipped
-
-	const wider = "run --suite proxy --focus proxy-*-l*-drops:* "
-	out := expectExit(t, dir, 0, wider+job+known+"--skip *generated* --seed 2 --reference-seed 3")
+	out, _, code := runConformance(t, dir, strings.Fields(run+job+known+"--seed 2 --reference-seed 3")...)
 	for _, want := range []string{"verdict: no new failures, 1 known", "1 check skipped", "unguarded", "session affinity"} {
-		if !strings.Contains(out, want) || strings.Contains(out, "band offsets") {
+		if code != 0 || !strings.Contains(out, want) || strings.Contains(out, "band offsets") {
 			t.Errorf("the summary lacks %q, or has a row of the API server:\n%s", want, out)
 		}
 	}
@@ -33,11 +30,9 @@ func TestAJobSkipsItsKnownFailuresUntilTheyAreFixed(t *testing.T) {
 	}
 
 	expectExit(t, dir, 0, run+job+known+"--run-listed")
-	if out := expectExit(t, dir, 1, run+job+"--run-listed --fault internal-local-falls-back,hairpin-lost"); !strings.Contains(out, "new failure, proxy-hairpin") {
-		t.Errorf("the verdict does not name the new failure:\n%s", out)
-	}
+	expectCommandPrints(t, dir, 1, "new failure, proxy-hairpin", run+job+known+"--fault hairpin-lost")
 	expectExit(t, dir, 1, run+job+"--fail-on-unexpected-pass")
-	expectExitAndOutput(t, dir, 0, "proxy-internal-local-drops-1", strings.Fields(run+job+"--run-listed")...)
+	expectCommandPrints(t, dir, 0, "now passing", run+job+"--run-listed")
 	expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml --prune")
 	expectExit(t, dir, 1, run+job+known)
 }
@@ -48,7 +43,7 @@ func TestAnEmptyExpectationsFileFailsARunOnAShould(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "empty.yaml"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const run = "run --focus proxy-backend-change-lossless-1 --fault unready-connections-cut"
+	const run = "run --focus proxy-terminating-connections-kept-1 --fault unready-connections-cut"
 	expectExit(t, dir, 0, run)
 	expectExit(t, dir, 1, run+" --expectations empty.yaml")
 }

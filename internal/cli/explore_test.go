@@ -118,8 +118,8 @@ func TestASearchGoesOnPastItsBaselineWithANewSeed(t *testing.T) {
 		dir := t.TempDir()
 		run := "run --suite " + c.suite + " --fault " + c.known
 		expectExit(t, dir, 1, run+" --explore 5s --seed 1 --report-dir first")
-		baseline := expectExitAndOutput(t, dir, 0, "check: searches", "report", "baseline", "first")
-		if strings.Contains(baseline, "\nrun:") {
+		baseline := expectExitAndOutput(t, dir, 0, "observed:", "report", "baseline", "first")
+		if strings.Contains(baseline, "\nseed:") {
 			t.Errorf("the search is recorded as a run of the fixed checks:\n%s", baseline)
 		}
 		mustWriteFile(t, dir+"/baseline.yaml", baseline)

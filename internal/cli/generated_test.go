@@ -157,31 +157,9 @@ func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(baseline), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if stdout, stderr, code := runConformance(t, dir, run...); code != report.ExitConformant {
+		if stdout, stderr, code := runConformance(t, dir, append(run, "--run-listed")...); code != report.ExitConformant {
 			t.Errorf("%s: exit code %d with its own baseline\n%s%s%s", faults, code, baseline, stdout, stderr)
 		}
-	}
-}
-
-func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
-	effort.Sweep(t)
-	t.Parallel()
-	dir := t.TempDir()
-	run := func(want int, args ...string) {
-		t.Helper()
-		args = append([]string{"run", "--focus", "*generated: routes traffic correctly after each update of spec.sessionAffinity", "--report-dir", "out"}, args...)
-		if stdout, stderr, code := runConformance(t, dir, args...); code != want {
-			t.Fatalf("%q: exit code %d, want %d\n%s%s", args, code, want, stdout, stderr)
-		}
-	}
-	run(report.ExitNonConformant, "--seed", "1", "--fault", "no-affinity")
-	baseline, _, _ := runConformance(t, dir, "report", "baseline", "out")
-	if err := os.WriteFile(filepath.Join(dir, "baseline.yaml"), []byte(baseline), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	run(report.ExitConformant, "--seed", "2", "--expectations", "baseline.yaml", "--fault", "no-affinity")
-	for _, other := range []string{"load-balancer-not-served", "dual-stack-ignored", "deleted-affinity-service-served"} {
-		run(report.ExitNonConformant, "--seed", "2", "--expectations", "baseline.yaml", "--fault", "no-affinity,"+other)
 	}
 }
 

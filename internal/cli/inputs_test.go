@@ -39,7 +39,7 @@ func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {
 	for args, want := range map[string]string{
 		"--smoke --focus " + api + "," + traffic:                                `--focus "` + traffic + `" has no check in --smoke`,
 		"--smoke --shard 1/1 --focus " + api + "," + traffic:                    "has no check in --smoke",
-		"--quick --focus " + api + ",proxy-dns-reverse:*":                       "has no check in --quick",
+		"--quick --focus " + api + ",proxy-gap-followed:*":                      "has no check in --quick",
 		"--suite proxy --focus " + api + "," + traffic:                          `--focus "` + api + `" has no check in the suites of --suite`,
 		"--implementation " + proxyOnly + " --focus " + api + "," + traffic:     "has no check in the suites of the implementation file",
 		"--implementation " + proxyOnly + " --suite proxy,allocation":           "--suite allocation has no check in the suites of the implementation file",

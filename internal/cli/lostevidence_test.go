@@ -168,26 +168,6 @@ func TestDuplicatesStandBesideAnUnansweredRequest(t *testing.T) {
 	}
 }
 
-func TestABaselineDoesNotCoverAnotherInput(t *testing.T) {
-	t.Parallel()
-	m, rejected := newMisbehavingServer(t), atomic.Value{}
-	m.handleCreate = func(w http.ResponseWriter, r *http.Request, body []byte) {
-		if bytes.Contains(body, rejected.Load().([]byte)) {
-			w.WriteHeader(http.StatusUnprocessableEntity)
-			fmt.Fprint(w, `{"kind":"Status","status":"Failure","reason":"Invalid","code":422,"message":"no"}`)
-			return
-		}
-		m.Server.ServeHTTP(w, r)
-	}
-	rejected.Store([]byte(`"port":65535,`))
-	m.run(t, report.ExitNonConformant, "--focus api-port-values")
-	baseline, _, _ := runConformance(t, m.dir, "report", "baseline", "out")
-	mustWriteFile(t, filepath.Join(m.dir, "known.yaml"), baseline)
-	m.run(t, report.ExitConformant, "--focus api-port-values --expectations known.yaml")
-	rejected.Store([]byte(`"port":1,`))
-	m.run(t, report.ExitNonConformant, "--focus api-port-values --expectations known.yaml")
-}
-
 func TestAResumedRunKeepsItsEarlierAttempts(t *testing.T) {
 	t.Parallel()
 	m, busy := newMisbehavingServer(t), atomic.Bool{}

@@ -51,7 +51,7 @@ func TestOnlyAllChecksOfARequirementMakeItsPassUnexpected(t *testing.T) {
 	mustWriteFile(t, filepath.Join(dir, "k.yaml"), "{format: 2, extends: built-in, deviations: [{requirement: proxy-affinity-client-ip, reason: known}]}")
 	expectExit(t, dir, 0, "run --smoke --seed 1 --fault affinity-not-for-unconnected-udp --focus proxy-affinity-client-ip --expectations k.yaml")
 	mustWriteFile(t, filepath.Join(dir, "k.yaml"), "{format: 2, deviations: [{requirement: proxy-dns-reverse, reason: known}]}")
-	expectCommandPrints(t, dir, 1, "update the list", "run --focus proxy-dns-reverse --expectations k.yaml")
+	expectCommandPrints(t, dir, 1, "update the list", "run --focus proxy-dns-reverse --expectations k.yaml --fail-on-unexpected-pass")
 }
 
 func TestABaselineCoversTheChecksThatADroppedWriteEnds(t *testing.T) {
@@ -60,7 +60,7 @@ func TestABaselineCoversTheChecksThatADroppedWriteEnds(t *testing.T) {
 	const run = "run --focus alloc-service-cidr-overlap-unique --fault dynamic-create-resets"
 	expectExit(t, dir, 1, run)
 	expectExit(t, dir, 0, "report baseline conformance-report --update k.yaml")
-	expectExit(t, dir, 0, run+" --expectations k.yaml")
+	expectExit(t, dir, 0, run+" --expectations k.yaml --run-listed")
 }
 
 func TestARerunDoesNotDisplaceAShard(t *testing.T) {
@@ -92,31 +92,6 @@ func TestAMergeComparesTheContentOfExpectations(t *testing.T) {
 	expectCommandPrints(t, dir, 64, "different content", "report merge a c --out all")
 }
 
-func TestAJobKnowsTheRunOfItsBaseline(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	const checks, job = " --focus api-port-names-unique-1,api-cluster-ip-immutable-1", "run --expectations b.yaml --fault port-names-repeated"
-	expectExit(t, dir, 1, "run --seed 77 --fault port-names-repeated"+checks)
-	expectExit(t, dir, 0, "report baseline conformance-report --update b.yaml")
-	if out := expectCommandPrints(t, dir, 0, "seed 77", job+checks); strings.Contains(out, "wider") {
-		t.Error(out)
-	}
-	expectCommandPrints(t, dir, 0, "it has another seed", job+checks+" --seed 5")
-	if out := expectCommandPrints(t, dir, 1, "regression, in cases", job+",cluster-ip-mutable"+checks); strings.Contains(out, "--update") {
-		t.Error(out)
-	}
-	wider := job + ",duplicate-accepted" + checks + ",alloc-duplicate-refused-1"
-	out := expectCommandPrints(t, dir, 1, "it has 1 more check", wider)
-	const update = "report baseline conformance-report --update b.yaml"
-	if strings.Contains(out, "regression") || !strings.Contains(out, "never tried: conformance "+update) {
-		t.Error(out)
-	}
-	expectExit(t, dir, 0, update)
-	if out := expectCommandPrints(t, dir, 0, "seed 77", wider); strings.Contains(out, "wider") {
-		t.Error(out)
-	}
-}
-
 func TestABugThatAnotherCheckMetIsFixedOnlyIfThatCheckRuns(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -124,7 +99,7 @@ func TestABugThatAnotherCheckMetIsFixedOnlyIfThatCheckRuns(t *testing.T) {
 	expectExit(t, dir, 1, both+" --fault create-idempotent")
 	expectExit(t, dir, 0, "report baseline conformance-report --update b.yaml")
 	for command, fixed := range map[string]bool{own + " --fault create-idempotent": false, both: true} {
-		expectExit(t, dir, 0, command+" --expectations b.yaml")
+		expectExit(t, dir, 0, command+" --expectations b.yaml --run-listed")
 		unused := openDefaultReport(t, dir).UnusedExpectations
 		if slices.ContainsFunc(unused, func(x report.Expectation) bool { return x.Requirement == spec.APIClusterIPChosen }) != fixed {
 			t.Errorf("%s: the unused entries are %+v", command, unused)

@@ -30,7 +30,7 @@ It also counts the jobs that exit 1 when an unrelated fault is added.`,
 		Args:    rejectArguments,
 	}
 	cmd.Flags().Uint64Var(&seed, "seed", 1, "seed of the sample and of the runs")
-	cmd.Flags().IntVar(&jobs, "jobs", 30, "number of sets of faults")
+	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of sets of faults, each of which takes about a minute of CPU time")
 	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new subdirectory of this `directory`")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if jobs < 1 {

@@ -226,7 +226,8 @@ func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := 1; i <= 2; i++ {
-		args := []string{"run", "--focus", "alloc-dynamic-assigned", "--expectations", "list.yaml", "--shard", fmt.Sprintf("%d/2", i), "--report-dir", fmt.Sprint(i)}
+		args := []string{"run", "--focus", "alloc-dynamic-assigned", "--expectations", "list.yaml", "--fail-on-unexpected-pass",
+			"--shard", fmt.Sprintf("%d/2", i), "--report-dir", fmt.Sprint(i)}
 		if stdout, stderr, code := runConformance(t, dir, args...); code != report.ExitConformant {
 			t.Errorf("shard %d: exit code %d\n%s%s", i, code, stdout, stderr)
 		}

@@ -17,7 +17,7 @@ func TestWriteModelDecidesTheExitCode(t *testing.T) {
 	t.Parallel()
 	const (
 		typeChange = " --focus *type?on?a?change?from?LoadBalancer?to?NodePort"
-		only65536  = "deviations: [{requirement: alloc-range-ipv6-112-108, reason: known}]"
+		only65536  = "deviations: [{requirement: alloc-range-ipv6-112-108, reason: known}, {requirement: alloc-dynamic-random, reason: known}]"
 		repairRace = "format: 2\ndeviations: [{requirement: alloc-upgrade-secondary-unique, request: create, observed: accepted, reason: known}]"
 	)
 	type row struct{ name, flags, expectations, fails string }

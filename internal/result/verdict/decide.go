@@ -259,7 +259,7 @@ func (v *Verdicts) undecidedIn(p *Part, records []Record) (open []spec.ID) {
 	for _, r := range v.Requirements {
 		switch {
 		case r.Verdict == NotApplicable || !slices.Contains(p.Requirements, r.ID):
-		case r.passedOrFailed():
+		case r.passedOrFailed(), r.skipped:
 			return nil
 		default:
 			open = append(open, r.ID)
@@ -268,7 +268,7 @@ func (v *Verdicts) undecidedIn(p *Part, records []Record) (open []spec.ID) {
 	for _, i := range p.Records {
 		for k, o := range records[i].Outcomes {
 			switch d := v.Outcomes[i][k].Verdict; {
-			case d == NotApplicable:
+			case d == NotApplicable, o.Reason == Listed:
 			case d == Passed, d == Excused, o.State == Violated:
 				return nil
 			default:
