@@ -210,7 +210,10 @@ func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 		t.Run(sig.String(), func(t *testing.T) {
 			began := makeFIFO(t)
 			programs := writeFakeLabBinaries(t, "echo > "+began+"; exec sleep 1000")
-			r := startSignaledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", dummyProxyFlag)
+			claim := filepath.Join(t.TempDir(), "claim.yaml") // otherwise a probe of host access would wait for etcd before the checks start
+			mustWriteFile(t, claim, "declarations: {host-access: served}")
+			r := startSignaledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", dummyProxyFlag,
+				"--implementation", claim)
 			r.awaitLine(" checks, suite ")
 			if _, err := os.ReadFile(began); err != nil { // blocks until the fake etcd has started
 				t.Fatal(err)

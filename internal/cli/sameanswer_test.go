@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // rareFaultFlags inject a fault that rarely shows: only one in 256 randomly allocated addresses is wrongly taken from the lower band.
@@ -92,13 +93,14 @@ func TestAMergeComparesTheContentOfExpectations(t *testing.T) {
 	expectCommandPrints(t, dir, 64, "different content", "report merge a c --out all")
 }
 
-func TestABugThatAnotherCheckMetIsFixedOnlyIfThatCheckRuns(t *testing.T) {
+func TestABugThatAnotherCheckMetIsFixedOnlyIfAllChecksRun(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
 	const own, both = "run --seed 1 --focus api-cluster-ip-chosen", "run --seed 1 --focus api-cluster-ip-chosen,alloc-refused-create-leaks-nothing"
 	expectExit(t, dir, 1, both+" --fault create-idempotent")
 	expectExit(t, dir, 0, "report baseline conformance-report --update b.yaml")
-	for command, fixed := range map[string]bool{own + " --fault create-idempotent": false, both: true} {
+	for command, fixed := range map[string]bool{own + " --fault create-idempotent": false, "run --slow=false": true} {
 		expectExit(t, dir, 0, command+" --expectations b.yaml --run-listed")
 		unused := openDefaultReport(t, dir).UnusedExpectations
 		if slices.ContainsFunc(unused, func(x report.Expectation) bool { return x.Requirement == spec.APIClusterIPChosen }) != fixed {

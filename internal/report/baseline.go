@@ -133,7 +133,7 @@ func (u *baselineUpdate) fateOf(e *baselineEntry) (passed, untried []string) {
 	sortOut := func(name string, fails, passes func(*baselineRun) bool) {
 		switch {
 		case u.anyRun(fails):
-		case u.anyRun(func(m *baselineRun) bool { return m.canShowFix(u.seed) && passes(m) }):
+		case u.anyRun(func(m *baselineRun) bool { return m.canShowFix(&e.Expectation, u.seed) && passes(m) }):
 			passed = append(passed, name)
 		default:
 			untried = append(untried, name)

@@ -65,7 +65,7 @@ func (m *retester) review(x *Expectation, run *Run, failing map[string]bool) {
 		m.noteExpectation("%s is in an earlier format and accepts nothing; `report baseline REPORT --update FILE` lists its checks", place)
 	case x.Checks != "" && excluded == "":
 		m.reviewListed(x, place, strict, failing)
-	case gone && x.Own && !m.canShowFix(cmp.Or(m.Selection, &Selection{}).BaselineSeed):
+	case gone && x.Own && !m.canShowFix(x, cmp.Or(m.Selection, &Selection{}).BaselineSeed):
 	case gone && strict:
 		m.UnexpectedPasses = append(m.UnexpectedPasses, *x)
 	case gone && !x.Own:
@@ -92,7 +92,7 @@ func (m *retester) reviewListed(x *Expectation, place string, strict bool, faili
 		return
 	}
 	names := strings.Join(passed.Checks.List(), ", ")
-	if seed := cmp.Or(m.Selection, &Selection{}).BaselineSeed; !m.canShowFix(seed) {
+	if seed := cmp.Or(m.Selection, &Selection{}).BaselineSeed; !m.canShowFix(x, seed) {
 		m.noteExpectation("%s: %s passed, but with other samples; %s", place, names, confirmAdvice(x, seed))
 		return
 	}

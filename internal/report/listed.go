@@ -110,8 +110,11 @@ func (m *retester) decided(id string) bool {
 	return slices.ContainsFunc(m.resultsByCheck[id], (*CheckVerdict).passedOrFailed)
 }
 
-// canShowFix reports whether the run has the random cases of a baseline with the given seed, which is 0 if the file records none.
-func (m *retester) canShowFix(seed int64) bool {
+// canShowFix reports whether the run has the cases in which a baseline with the given seed met the bug of entry x. The seed is 0 in other files.
+func (m *retester) canShowFix(x *Expectation, seed int64) bool {
+	if s := m.Selection; seed != 0 && x.Typed() && s != nil && len(s.Focus)+len(s.Skip)+len(s.Suites) > 0 { // any check may have met it
+		return false
+	}
 	return m.samples().size > 0 && (seed == 0 || seed == m.Seed)
 }
 
@@ -121,7 +124,9 @@ func confirmAdvice(x *Expectation, seed int64) string {
 	if seed != 0 {
 		flags += fmt.Sprint(" --seed ", seed)
 	}
-	if x.Checks == "" {
+	if x.Typed() {
+		selection = "all checks"
+	} else if x.Checks == "" {
 		selection = "--focus " + string(x.Requirement)
 	}
 	return "to confirm a fix, run with " + flags + ", and " + selection
