@@ -77,12 +77,13 @@ func (st *Stage) Search(ctx context.Context) {
 			} else {
 				check.LeaveUnjudged("a cluster with two schedulable nodes", "no client has several endpoints to choose from")
 			}
-			if st.isWithheld(s) {
+			switch {
+			case st.isWithheld(s):
 				st.search.Seen = seen // what is not sent is not covered
 				withheld++
-			} else if usesExternalAddresses(s) {
+			case usesExternalAddresses(s):
 				batch, external = slices.Insert(batch, 0, s), external+1 // only consecutive scenarios are sure to get different addresses
-			} else {
+			default:
 				batch = append(batch, s)
 			}
 		}

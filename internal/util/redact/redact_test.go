@@ -109,7 +109,8 @@ func TestLogRemovesWhatLooksLikeACredential(t *testing.T) {
 func TestAReportHasNoOutputOfACommandAndIsNotSearchedForItsWords(t *testing.T) {
 	SecretsIn("install --secret kube-system")
 	failed := "exit status 1: " + Unpublished("no ⟧ quota") + "; in kube-system"
-	got := Report([]string{failed, failed[:strings.Index(failed, "quota")]})
+	truncated, _, _ := strings.Cut(failed, "quota")
+	got := Report([]string{failed, truncated})
 	if want := []string{"exit status 1: (omitted from reports); in kube-system", "exit status 1: (omitted from reports)"}; !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
