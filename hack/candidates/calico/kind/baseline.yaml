@@ -1,5 +1,5 @@
 # The bugs of Calico v3.32.1 that --quick finds, for --expectations. ../README.md has their source lines.
-# `conformance report baseline` wrote this file from two runs with --quick --seed 1, and the reasons were added.
+# `conformance report baseline` wrote this file from two runs of --quick, and the reasons were added.
 format: 3
 seed: 1
 catalogue: 32
