@@ -1,8 +1,8 @@
 # The bugs of Cilium v1.20.2 that --quick finds, for --expectations. ../README.md has their source lines.
-# `conformance report baseline` wrote this file from three runs with --quick --seed 1, and the reasons were added.
+# `conformance report baseline` wrote this file from four runs with --quick --seed 1, and the reasons were added.
 format: 3
 seed: 1
-catalogue: 32
+catalogue: 33
 deviations:
 - requirement: proxy-internal-local-node-endpoints
   reason: Clients stay with a pod on another node when a traffic policy becomes Local. See ../defects/proxy-internal-local-node-endpoints.md.
@@ -58,3 +58,25 @@ deviations:
   reason: internalTrafficPolicy Local turns off trafficDistribution for external traffic too.
 - requirement: proxy-traffic-distribution-same-zone
   reason: internalTrafficPolicy Local turns off trafficDistribution for external traffic too.
+- requirement: proxy-endpoint-port-name-matched
+  reason: An unnamed Service port also routes to named endpoint ports, and a named one to unnamed ones.
+  checks:
+  - proxy-endpoint-port-name-matched-1
+- requirement: proxy-externalname-not-proxied
+  reason: External IPs of ExternalName Services are proxied.
+  checks:
+  - proxy-externalname-not-proxied-1
+- requirement: proxy-services-independent
+  reason: Two Services cannot swap ports on a shared IP. See ../defects/proxy-services-independent.md.
+  checks:
+  - proxy-loadbalancer-address-shared-3
+- requirement: proxy-external-ip-from-pod
+  reason: Socket load balancing does not translate external IPs, on purpose.
+- requirement: proxy-external-ip-from-node
+  reason: Socket load balancing does not translate external IPs, on purpose.
+- requirement: proxy-udp-flow-follows-endpoints
+  reason: An external client's UDP flow keeps reaching an endpoint that was removed. The cause has not been investigated.
+- requirement: proxy-source-port-shared
+  reason: With connect-time translation, the kernel rejects a second connection from one port to one backend, so the check is inconclusive.
+  checks:
+  - proxy-redirect-transparent-2
