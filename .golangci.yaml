@@ -27,7 +27,13 @@ linters:
     - unused
     - usestdlibvars
   # contextcheck is left out. It finds cleanup alone, which outlives the context of its caller on purpose.
+  # lll and gocognit apply only to new code, so make lint runs them in a second pass.
   settings:
+    lll:
+      line-length: 160
+      tab-width: 1
+    gocognit:
+      min-complexity: 30
     gosec:
       excludes:
         - G103 # system calls of terminals and of the network need unsafe

@@ -47,9 +47,14 @@ verify:
 # GOLANGCI_LINT and VALE name installed programs. Without them, those of the tools module are built.
 # Each checkout has its own cache. A shared one returns findings with another checkout's paths, where nolint comments are not found.
 GOLANGCI_LINT ?= go tool -modfile=tools/go.mod golangci-lint
+golangci_run   = GOGC=$${GOGC:-300} GOLANGCI_LINT_CACHE="$(CURDIR)/bin/_lint-cache" $(GOLANGCI_LINT) run
+# Line length and complexity are limited in the code that has changed since this commit.
+LIMITS_SINCE := 19ac56c3
 lint: build
 	hack/prose.sh
-	GOGC=$${GOGC:-300} GOLANGCI_LINT_CACHE="$(CURDIR)/bin/_lint-cache" $(GOLANGCI_LINT) run ./...
+	$(golangci_run) ./...
+	if git cat-file -e $(LIMITS_SINCE) 2>/dev/null; then $(golangci_run) --enable-only lll,gocognit --new-from-rev $(LIMITS_SINCE) ./...; \
+	else echo "skipping lll and gocognit: this clone lacks commit $(LIMITS_SINCE); run git fetch --unshallow"; fi
 	go run ./hack/assertlint ./suites/... ./internal/engine/...
 	go tool -modfile=tools/go.mod actionlint
 
