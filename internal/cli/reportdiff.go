@@ -42,7 +42,7 @@ func newReportDiff() *cobra.Command {
 			out := cmd.OutOrStdout()
 			switch format {
 			case "text":
-				if note := report.ComparisonNote(reports[0], reports[1]); note != "" {
+				for _, note := range report.ComparisonNotes(reports[0], reports[1]) {
 					fmt.Fprintln(out, "note:", note)
 				}
 				report.WriteChanges(out, paletteFor(isTerminal(out)), changes, report.BehaviorChanges(reports[0], reports[1])...)

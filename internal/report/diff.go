@@ -187,19 +187,23 @@ func CountedPhrase(changes []Change) words.Phrase {
 	return words.Say("changes-counted", n[Regression], n[Fix], n[New], n[Gone])
 }
 
-// ComparisonNote warns that two reports use different catalogues. It is empty if they use the same one.
-func ComparisonNote(old, now *Report) string {
-	if old.Catalogue == now.Catalogue {
-		return ""
+// ComparisonNotes says what a comparison of two reports cannot show.
+func ComparisonNotes(old, now *Report) (notes []string) {
+	if old.Catalogue != now.Catalogue {
+		notes = append(notes, fmt.Sprintf("the reports use different catalogues (%s and %s), so a change may come from the checks",
+			catalogues.Name(old.Catalogue), catalogues.Name(now.Catalogue)))
 	}
-	return fmt.Sprintf("the reports use different catalogues (%s and %s), so a change may come from the checks", catalogues.Name(old.Catalogue), catalogues.Name(now.Catalogue))
+	if len(now.Skipped) > 0 {
+		notes = append(notes, "the new run skipped the checks that its expectations file lists; to confirm a fix, run with --run-listed")
+	}
+	return notes
 }
 
 // ChangesMarkdown renders the changes as Markdown, for a pull request.
 func ChangesMarkdown(old, now *Report, changes []Change) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), summarizeBugCounts(changes), label(now.Verdict), label(old.Verdict))
-	if note := ComparisonNote(old, now); note != "" {
+	for _, note := range ComparisonNotes(old, now) {
 		fmt.Fprintf(&b, "\nNote: %s.\n", note)
 	}
 	for _, line := range BehaviorChanges(old, now) {

@@ -172,10 +172,19 @@ func (m *retester) whyNotProvenFixed(f failure, other *retester) string {
 	switch {
 	case c == nil && m.provenFixedByDedicatedChecks(f, other):
 		return ""
-	case c != nil && (c.found().Violates(f.Requirement) || slices.ContainsFunc(c.failures(), f.sharesTrafficCaseWith)):
+	case c != nil && (c.found().Violates(f.Requirement) || slices.ContainsFunc(c.failures(), other.withoutCasesOfOtherFailures(f).sharesTrafficCaseWith)):
 		return "the check still fails"
 	}
 	return m.whyNotTried(c, f, other.samples())
+}
+
+// withoutCasesOfOtherFailures drops the cases of f that break another requirement, which fails on its own in this run.
+// A scenario that meets two bugs can list the probes of both under one.
+func (m *retester) withoutCasesOfOtherFailures(f failure) failure {
+	f.cases = slices.DeleteFunc(slices.Clone(f.cases), func(c bug.Facts) bool {
+		return c.Breaks != f.Requirement && hasFailureOf(m.failures, c.Breaks)
+	})
+	return f
 }
 
 // sharesTrafficCaseWith reports whether both failures have the same failed probe. Its requirement can differ, because a run does not diagnose a known failure.

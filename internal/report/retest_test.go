@@ -202,3 +202,30 @@ func TestAShrunkFailureIsNotFixedWhileItsOriginalCaseFails(t *testing.T) {
 		}
 	}
 }
+
+func TestOneOfTwoBugsInAScenarioCanBeFixed(t *testing.T) {
+	const otherID = spec.ProxyHealthCheckLocalEndpoints
+	second := bug.Facts{Observed: "http-200", From: "external", To: "healthCheckNodePort", Breaks: otherID}
+	own, scenario := resultWithFailedCases(otherID, "own", second), generatedCheckResult(localDropsID, remoteAnswerOverUDP, second)
+	old := Build(runStartedAt(1), []result.Result{own, scenario})
+	for fixed, left := range map[bool][]bug.Facts{true: {second}, false: {second, remoteAnswerOverUDP}} {
+		renamed := generatedCheckResult(otherID, left...)
+		renamed.Check, renamed.Requirements = scenario.Check, scenario.Requirements
+		renamed.Outcomes = append(renamed.Outcomes, result.Outcome{Requirement: localDropsID, State: verdict.Held})
+		changes := Changes(old, Build(runStartedAt(2), []result.Result{own, renamed}))
+		if slices.ContainsFunc(changes, func(c Change) bool { return c.Kind == Fix }) != fixed {
+			t.Errorf("want fixed to be %t: %+v", fixed, changes)
+		}
+	}
+}
+
+func TestADiffSaysThatSkippedChecksShowNoFix(t *testing.T) {
+	known, passed := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b")
+	file, _ := mustUpdateBaseline(t, reportOf(known), "")
+	for _, runListed := range []bool{false, true} {
+		job := jobWith(t, file, Selection{RunListed: runListed}, known, passed)
+		if notes := ComparisonNotes(job, job); (len(notes) == 0) != runListed {
+			t.Errorf("--run-listed=%t: %q", runListed, notes)
+		}
+	}
+}
