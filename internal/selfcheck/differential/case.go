@@ -1,5 +1,5 @@
 // Package differential compares the reference API server with kube-apiserver. Start at Replay, which sends the requests of a recorded Case
-// to any API server, or at Pair.Compare, which sends a generated request sequence (a Story) to both servers.
+// to any API server.
 package differential
 
 import (

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
@@ -124,7 +126,7 @@ func (s Server) send(ctx context.Context, request, mediaType, accept string, bod
 	for _, h := range headers {
 		a.warnings = append(a.warnings, h.Text)
 	}
-	if strings.HasPrefix(response.Header.Get("Content-Type"), protobufType) {
+	if strings.HasPrefix(response.Header.Get("Content-Type"), runtime.ContentTypeProtobuf) {
 		if text, err = protobufToJSON(text); err != nil {
 			return apiResponse{}, err
 		}
@@ -181,7 +183,7 @@ func (want *Answer) compare(got apiResponse, placeholders *strings.Replacer) (di
 	if warnings := sortedCopy(got.warnings, nil); !slices.Equal(warnings, sortedCopy(want.Warnings, placeholders)) {
 		differs("warnings", sortedCopy(want.Warnings, placeholders), warnings)
 	}
-	for _, path := range sortedKeys(want.Object) {
+	for _, path := range slices.Sorted(maps.Keys(want.Object)) {
 		wanted, is := want.Object[path], valueAt(got.object, path)
 		switch {
 		case wanted == "*":
@@ -253,15 +255,6 @@ func sortedCopy(texts []string, placeholders *strings.Replacer) []string {
 	}
 	slices.Sort(sorted)
 	return sorted
-}
-
-func sortedKeys(m map[string]any) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 func toJSON(value any) string {

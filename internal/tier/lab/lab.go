@@ -41,8 +41,6 @@ type Options struct {
 	DataPlane bool
 	// Proxy configures the service proxy on the nodes.
 	Proxy dataplane.ProxyOptions
-	// Controllers is the --controllers flag of the kube-controller-manager for API servers that one check has to itself. Traffic checks are not affected.
-	Controllers string
 	// Servers replaces or reconfigures etcd and kube-apiserver.
 	Servers programs.ServerOptions
 	// Surroundings names a network.Surroundings: how the network around the nodes treats unassigned addresses. Empty means the default.
@@ -63,7 +61,7 @@ func (o *Options) Components() []programs.Component {
 	})
 	// Even a lab without nodes needs kube-controller-manager, for the ServiceCIDR controller. If that binary were optional, the results
 	// would depend on whether it happens to be cached.
-	if o.DataPlane || o.Controllers != "" || o.BinDir == "" && o.Servers.APIServerCommand == "" {
+	if o.DataPlane || o.BinDir == "" && o.Servers.APIServerCommand == "" {
 		c = append(c, programs.ControllerManager)
 	}
 	if o.DataPlane {
@@ -80,13 +78,12 @@ func (o *Options) Components() []programs.Component {
 // Lab is an implementation under test that consists of real Kubernetes components, run as local processes. All methods are safe for concurrent use.
 type Lab struct {
 	// Version, Binaries and Proxy are resolved from the options.
-	Version         programs.Version
-	Binaries        *programs.Binaries
-	serverPool      *apiservers.Pool
-	Proxy           dataplane.ProxyOptions
-	surroundings    network.Surroundings
-	controllerNames string
-	coreDNSVersion  string
+	Version        programs.Version
+	Binaries       *programs.Binaries
+	serverPool     *apiservers.Pool
+	Proxy          dataplane.ProxyOptions
+	surroundings   network.Surroundings
+	coreDNSVersion string
 	// noDataPlaneReason is the reason why the lab has no data plane, or nil if it has one.
 	noDataPlaneReason error
 
@@ -123,7 +120,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Lab{Version: v, Binaries: b, Proxy: o.Proxy, coreDNSVersion: programs.CoreDNSIn(b), surroundings: surroundings, controllerNames: o.Controllers}
+	l := &Lab{Version: v, Binaries: b, Proxy: o.Proxy, coreDNSVersion: programs.CoreDNSIn(b), surroundings: surroundings}
 	switch {
 	case !o.DataPlane:
 		l.noDataPlaneReason = errors.New("the lab was started without nodes")
@@ -229,11 +226,8 @@ func (l *Lab) ControlPlane(ctx context.Context, q candidate.Request) (candidate.
 		return nil, err
 	}
 	c := &controlplane.ControlPlane{Lease: le, Ranges: r, Exclusive: q.Exclusive, Server: le.Server().(*controlplane.APIServer)}
-	switch {
-	case q.ServiceCIDRController:
+	if q.ServiceCIDRController {
 		c.Controller, err = c.Server.StartServiceCIDRController(ctx)
-	case q.Exclusive && l.controllerNames != "":
-		c.Controller, err = c.Server.StartControllers(l.controllerNames)
 	}
 	if err != nil {
 		le.Release()
