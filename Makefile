@@ -108,7 +108,7 @@ distributions: build
 	go build -o bin/distribution-controller ./hack/distributions/controller
 	for d in $(DISTRIBUTIONS); do NODE_IMAGE=$(NODE_IMAGE) hack/distributions/kind.sh $$d || exit $$?; done
 
-## differential: compare the reference implementation with kube-apiserver, on recorded and random requests
+## differential: check that kube-apiserver still responds as fixtures/differential records
 differential:
 	go run ./hack/differential $(FLAGS)
 
@@ -117,7 +117,7 @@ differential:
 RUNS     ?= 50
 STRESSES ?= none,processors,memory,worker,disk
 soak: build
-	go run ./hack/labrepeat -n $(RUNS) -stress $(STRESSES) $(BIN) run --tier lab $(FLAGS)
+	go run ./hack/measure soak -n $(RUNS) -stress $(STRESSES) $(BIN) run --tier lab $(FLAGS)
 
 ##@ Tests of the checks
 
@@ -143,7 +143,7 @@ real-bugs: build
 
 ## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/reference/evidence.md
 measure: build
-	go run ./hack/measure $(FLAGS) $(MEASURE)
+	go run ./hack/measure times $(FLAGS) $(MEASURE)
 
 ## plan: regenerate the scenarios and composed writes of the generated checks, after a change to their tables or outcomes
 plan:

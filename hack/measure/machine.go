@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // Machine describes the hardware and software of a measurement.
@@ -57,16 +59,13 @@ func findInFile(path, pattern string) string {
 
 // machineCPUSeconds returns the machine's total CPU time since boot in seconds, or 0 without /proc.
 func machineCPUSeconds() float64 {
-	fields := strings.Fields(findInFile("/proc/stat", `(?m)^cpu  (.*)$`))
-	ticks := 0.0
-	for i, field := range fields {
-		if i == 3 || i == 4 || i > 6 { // skip the idle, iowait, steal and guest times
-			continue
-		}
-		n, _ := strconv.ParseFloat(field, 64)
-		ticks += n
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return 0
 	}
-	return ticks / 100 // Linux counts 100 clock ticks per second (USER_HZ)
+	stat, _ := proc.Stat() // zero on an error
+	cpu := stat.CPUTotal
+	return cpu.User + cpu.Nice + cpu.System + cpu.IRQ + cpu.SoftIRQ
 }
 
 const utilizationPeriod = 3 * time.Second

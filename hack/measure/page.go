@@ -71,12 +71,6 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 		}
 		return out
 	},
-	"or": func(s string) string {
-		if s == "" {
-			return "-"
-		}
-		return s
-	},
 }).Parse(pageText))
 
 // formatSeconds formats a median and its range, such as "1.9 s" or "1.9 s (1.8 to 2.4)".

@@ -11,7 +11,8 @@ func TestPageShowsWhatWasMeasured(t *testing.T) {
 	f := &File{
 		Machine: Machine{Processor: "Processor", Cores: 2, Memory: 24, Kernel: "Linux 6.18", Go: "go1.26.8"},
 		Runs: []Measurement{
-			{Name: "reference", Command: "conformance run", N: 3, Wall: Spread{1.9, 1.8, 2.4}, Processor: Spread{3, 3, 3}, Memory: Spread{90, 90, 90}, Checks: 866, Verdict: "conformant", Busy: 0.03},
+			{Name: "reference", Command: "conformance run", N: 3, Wall: Spread{1.9, 1.8, 2.4}, Processor: Spread{3, 3, 3}, Memory: Spread{90, 90, 90},
+				Verdict: "conformant", Busy: 0.03},
 			{Name: "kind", Command: "conformance run --tier kind", N: 1, Wall: Spread{679, 679, 679}, Changes: 396, P50: 1.47, P99: 9.02, Busy: 0.7},
 		},
 	}

@@ -36,7 +36,6 @@ type Measurement struct {
 	Busy float64 `json:"busy"`
 	// Memory is the largest resident set of one process of the command, in MiB.
 	Memory  Spread `json:"memory,omitzero"`
-	Checks  int    `json:"checks,omitempty"`
 	Verdict string `json:"verdict,omitempty"`
 	// Changes counts the API changes that the last run timed. P50 and P99 are percentiles of the seconds that they took to take effect.
 	Changes int     `json:"changes,omitempty"`

@@ -3,8 +3,8 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/service-conformance/conformance/internal/report"
 )
 
 // Case is a command whose time and memory are measured.
@@ -69,7 +71,11 @@ func caseIndex(name string) int {
 }
 
 // measureRuns runs the named cases, or by default the shorter ones that need no Docker. It saves the results after each case.
-func measureRuns(count int, named []string) error {
+func measureRuns(args []string) error {
+	flags := flag.NewFlagSet("times", flag.ExitOnError)
+	count := flags.Int("count", 3, "number of runs of each case")
+	_ = flags.Parse(args) // it exits on an error
+	named := flags.Args()
 	if len(named) == 0 {
 		named = []string{"build", "reference", "lab-control-plane", "lab-iptables", "lab-nftables"}
 	}
@@ -85,7 +91,7 @@ func measureRuns(count int, named []string) error {
 		return err
 	}
 	for _, name := range named {
-		m, err := find(name).measure(bin, count)
+		m, err := find(name).measure(bin, max(1, *count))
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -126,7 +132,7 @@ func (c *Case) measure(bin string, count int) (*Measurement, error) {
 		wall, processor, memory = append(wall, took.wall), append(processor, took.cpu), append(memory, took.memory)
 		fmt.Printf("%s %d/%d: %.1f s, processor %.1f s\n", c.Name, i+1, count, wall[i], processor[i])
 		if c.Judged {
-			if err := m.readReport(filepath.Join(dir, "report.json")); err != nil {
+			if err := m.readReport(dir); err != nil {
 				return nil, err
 			}
 		}
@@ -174,32 +180,15 @@ func (c *Case) runOnce(bin, dir string) (s runCost, err error) {
 	return s, nil
 }
 
-// readReport fills in m's verdict, number of tested checks and time to consistency from the report.json at path.
-func (m *Measurement) readReport(path string) error {
-	text, err := os.ReadFile(path)
+// readReport fills in m's verdict and time to consistency from the report in dir.
+func (m *Measurement) readReport(dir string) error {
+	r, err := report.Open(dir)
 	if err != nil {
 		return err
 	}
-	var r struct {
-		Verdict string `json:"verdict"`
-		Summary struct {
-			Checks map[string]int `json:"checks"`
-		} `json:"summary"`
-		TimeToConsistency struct {
-			Changes int     `json:"changes"`
-			P50     float64 `json:"p50Seconds"`
-			P99     float64 `json:"p99Seconds"`
-		} `json:"timeToConsistency"`
+	m.Verdict = string(r.Verdict)
+	if t := r.TimeToConsistency; t != nil {
+		m.Changes, m.P50, m.P99 = t.Changes, t.P50, t.P99
 	}
-	if err := json.Unmarshal(text, &r); err != nil {
-		return err
-	}
-	m.Verdict, m.Checks = r.Verdict, 0
-	for verdict, n := range r.Summary.Checks {
-		if verdict != "notApplicable" && verdict != "notJudged" && verdict != "knownDeviations" { // known deviations are already counted as non-conformant
-			m.Checks += n
-		}
-	}
-	m.Changes, m.P50, m.P99 = r.TimeToConsistency.Changes, r.TimeToConsistency.P50, r.TimeToConsistency.P99
 	return nil
 }

@@ -21,7 +21,7 @@ import (
 
 // replayReport writes the script of each named requirement, or of each failed MUST, and runs it against the cluster. It prints the exit codes.
 func (v *scriptVerifier) replayReport(ctx context.Context, names []string, parallel int) error {
-	r, err := openReport(v.report)
+	r, err := bundle.OpenReport(v.report)
 	if err = errors.Join(err, os.MkdirAll(v.dir, 0o755)); err != nil {
 		return err
 	}
@@ -61,15 +61,4 @@ func (v *scriptVerifier) replayReport(ctx context.Context, names []string, paral
 	err = group.Wait()
 	fmt.Printf("%d failed, %d with a script: %d exit 0, %d exit 1, %d exit 2\n", failed, failed-without, exits[0].Load(), exits[1].Load(), exits[2].Load())
 	return errors.Join(err, ctx.Err())
-}
-
-func openReport(path string) (*report.Report, error) {
-	if !strings.HasSuffix(path, ".tar.gz") {
-		return report.Open(path)
-	}
-	files, err := bundle.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	return files.Report()
 }

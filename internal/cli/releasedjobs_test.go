@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
@@ -63,7 +64,7 @@ func exitCodeUnder(t *testing.T, r *report.Report, file string) int {
 
 func TestReleasedExpectationsConvertWithTheirReasons(t *testing.T) {
 	t.Parallel()
-	r, err := readReport("../../reports/cilium/v1.20.2/kind/bundle.tar.gz")
+	r, err := bundle.OpenReport("../../reports/cilium/v1.20.2/kind/bundle.tar.gz")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,7 @@ The partial results of a killed run can be rendered too.
 			if err != nil {
 				return err
 			}
-			r, err := readReport(args[0])
+			r, err := bundle.OpenReport(args[0])
 			if err != nil {
 				return usage("%w", err)
 			}
@@ -61,7 +61,7 @@ The partial results of a killed run can be rendered too.
 			}
 			if to == "" {
 				to = args[0]
-				if isBundleArchive(to) {
+				if bundle.IsArchive(to) {
 					to = strings.TrimSuffix(to, ".tar.gz") + "-report"
 				} else if info, err := os.Stat(to); err == nil && !info.IsDir() {
 					to = filepath.Dir(to)

@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -19,7 +20,7 @@ func newReportBadge() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, err := readReport(args[0])
+			r, err := bundle.OpenReport(args[0])
 			if err == nil && r.Verdict == result.Conformant && isBundle(args[0]) {
 				_, err = readVerifiedReport(args[0])
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
@@ -42,7 +43,7 @@ func newReportBaseline() *cobra.Command {
 			}
 			reports := make([]*report.Report, len(args))
 			for i, path := range args {
-				if reports[i], err = readReport(path); err != nil {
+				if reports[i], err = bundle.OpenReport(path); err != nil {
 					return usage("%w", err)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/report/collection"
 	"github.com/service-conformance/conformance/internal/report/site"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
@@ -50,7 +51,7 @@ func loadMatrixEntries(paths []string) (all []collection.Entry, err error) {
 			all = append(all, entries...)
 			continue
 		}
-		r, err := readReport(path)
+		r, err := bundle.OpenReport(path)
 		if err != nil {
 			return nil, usage("%w", err)
 		}

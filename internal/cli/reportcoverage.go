@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
@@ -36,7 +37,7 @@ func newReportCoverage() *cobra.Command {
 				if !found || name == "" || from == "" {
 					return usage("%s: specify a report as NAME=REPORT", arg)
 				}
-				r, err := readReport(from)
+				r, err := bundle.OpenReport(from)
 				if err != nil {
 					return usage("%w", err)
 				}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/run/reproducer"
 	"github.com/service-conformance/conformance/internal/util/owned"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
@@ -38,7 +39,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, err := readReport(args[0])
+			r, err := bundle.OpenReport(args[0])
 			if err != nil {
 				return usage("%w", err)
 			}

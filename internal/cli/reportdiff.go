@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 )
 
 func newReportDiff() *cobra.Command {
@@ -30,7 +31,7 @@ func newReportDiff() *cobra.Command {
 			var reports [2]*report.Report
 			for i, name := range args {
 				var err error
-				if reports[i], err = readReport(name); err != nil {
+				if reports[i], err = bundle.OpenReport(name); err != nil {
 					return usage("%w", err)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 )
 
@@ -44,7 +45,7 @@ with the same seed, and is shown as a retry. Merged runs are at best conformant 
 			}
 			var shards []report.ShardReport
 			for _, path := range args {
-				r, err := readReport(path)
+				r, err := bundle.OpenReport(path)
 				if err != nil {
 					return usage("%w", errors.Join(err, moveOldReportAside(out)))
 				}

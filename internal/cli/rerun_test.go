@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/service-conformance/conformance/internal/report/bundle"
 )
 
 func expectExitAndOutput(t *testing.T, dir string, code int, want string, args ...string) string {
@@ -63,7 +65,7 @@ func TestOutputSaysWhatToDoNext(t *testing.T) {
 func TestMetricsOfAPublishedBundleHaveItsMode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	r, err := readReport(storedBundlePath)
+	r, err := bundle.OpenReport(storedBundlePath)
 	if err != nil {
 		t.Fatal(err)
 	}

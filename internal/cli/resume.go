@@ -30,7 +30,7 @@ func (f *runFlags) loadReportToResume() (err error) {
 
 // selectChecksToRerun sets --focus to the failed, inconclusive and unfinished checks of the --rerun report. It reports whether there are any.
 func (f *runFlags) selectChecksToRerun() (bool, error) {
-	r, err := readReport(f.rerunReportPath)
+	r, err := bundle.OpenReport(f.rerunReportPath)
 	switch {
 	case err != nil:
 		return false, usage("--rerun: %w", err)

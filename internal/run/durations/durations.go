@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
-// Records holds the durations of checks on kind in milliseconds, keyed by check ID and then by Service CIDR. hack/durations records them.
+// Records holds the durations of checks on kind in milliseconds, keyed by check ID and then by Service CIDR. hack/measure records them.
 type Records map[string]map[string]int64
 
 // Milliseconds returns a check's duration on cidr or, if none is recorded, its longest duration. It returns 0 for an unknown check.

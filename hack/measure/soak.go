@@ -1,19 +1,10 @@
 //go:build linux
 
-// Command labrepeat runs `conformance run` many times and reports every check whose verdict differs from run to run. A deviation that
-// is listed as intermittent may differ.
-//
-//	go run ./hack/labrepeat -n 50 bin/conformance run --tier lab
-//	go run ./hack/labrepeat -each surroundings=silent,accepting bin/conformance run --tier lab --suite proxy
-//	go run ./hack/labrepeat -n 10 -stress none,processors,memory,worker,disk bin/conformance run --tier lab
-//
-// Under stress a check may be unknown. A verdict that turns from conformant to non-conformant or back is shown with both evidences.
 package main
 
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -31,41 +22,34 @@ import (
 	"github.com/service-conformance/conformance/internal/result"
 )
 
-func main() {
-	n := flag.Int("n", 50, "number of runs")
-	each := flag.String("each", "", "a flag and its values, NAME=VALUE,VALUE…: one run with each instead of -n runs")
-	under := flag.String("stress", "", "what makes the machine worse meanwhile, one of them after the other: none, processors, memory, worker, disk, writer")
-	seed := flag.Uint64("seed", 1, "seed of the moments of stress")
-	flag.Parse()
+// soak fails if a verdict differs between the runs. It shows the evidence of both.
+func soak(args []string) error {
+	flags := flag.NewFlagSet("soak", flag.ExitOnError)
+	n := flags.Int("n", 50, "number of runs")
+	each := flags.String("each", "", "a flag and its values, NAME=VALUE,VALUE…: one run with each instead of -n runs")
+	under := flags.String("stress", "", "stresses to apply in turn: none, processors, memory, worker, disk, writer")
+	seed := flags.Uint64("seed", 1, "seed of the moments of stress")
+	_ = flags.Parse(args) // it exits on an error
 	chosen, err := parseStresses(*under)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "labrepeat:", err)
-		os.Exit(report.ExitUsage)
+		return err
 	}
-	name, values, valid := strings.Cut(*each, "=")
-	if flag.NArg() == 0 || *each != "" && !valid {
-		fmt.Fprintln(os.Stderr, "usage: labrepeat [-n N | -each FLAG=VALUE,VALUE…] COMMAND ARG…")
-		os.Exit(report.ExitUsage)
+	name, values, varies := strings.Cut(*each, "=")
+	if flags.NArg() == 0 || *n < 1 || *each != "" && !varies {
+		return errors.New("usage: measure soak [-n N | -each FLAG=VALUE,VALUE…] COMMAND ARG…")
 	}
-	var commands [][]string
-	for v := range strings.SplitSeq(values, ",") {
-		if valid {
-			commands = append(commands, slices.Concat(flag.Args(), []string{"--" + name, v}))
+	s := &series{commands: slices.Repeat([][]string{flags.Args()}, *n), stresses: chosen, random: rand.New(rand.NewPCG(*seed, 0))}
+	if varies {
+		s.commands = nil
+		for v := range strings.SplitSeq(values, ",") {
+			s.commands = append(s.commands, slices.Concat(flags.Args(), []string{"--" + name, v}))
 		}
 	}
-	for range *n {
-		if !valid {
-			commands = append(commands, flag.Args())
-		}
+	differing, err := s.run()
+	if err == nil && differing > 0 {
+		return errors.New("the verdicts are not stable")
 	}
-	differing, err := (&series{commands: commands, stresses: chosen, random: rand.New(rand.NewPCG(*seed, 0))}).run()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "labrepeat:", err)
-		os.Exit(report.ExitHarness)
-	}
-	if differing > 0 {
-		os.Exit(report.ExitNonConformant)
-	}
+	return err
 }
 
 // series is a number of runs, and what was seen in them.
@@ -82,7 +66,7 @@ type series struct {
 // run runs the commands, one after the other, and returns the number of checks whose verdict was not the same each time.
 func (s *series) run() (int, error) {
 	n := len(s.commands)
-	dir, err := os.MkdirTemp("", "labrepeat-")
+	dir, err := os.MkdirTemp("", "soak-")
 	if err != nil {
 		return 0, err
 	}
@@ -113,7 +97,7 @@ func (s *series) run() (int, error) {
 			r.Started.Format(time.TimeOnly), strings.TrimSuffix(under.name+": "+did, ": "), r.Seconds, r.VerdictLine(), r.Summary.Checks.Conformant, r.Summary.Checks.NonConformant, r.Summary.Checks.Unknown, r.Summary.Checks.NotJudged, r.Summary.Checks.NotApplicable, r.NotRun, residue)
 	}
 	differing, undecided := 0, 0
-	for _, name := range sortedNames(s.seen) {
+	for _, name := range slices.Sorted(maps.Keys(s.seen)) {
 		switch verdicts := s.seen[name]; {
 		case len(verdicts) == 1 && total(verdicts) == n:
 		case len(s.stresses) > 1 && onlyUndecided(verdicts):
@@ -225,12 +209,11 @@ func (s *series) once(dir string, command []string, under stress) (_ *report.Rep
 	if err != nil && !errors.As(err, &exit) {
 		return nil, did, err
 	}
-	data, readErr := os.ReadFile(filepath.Join(dir, "report", report.JSONFile))
+	r, readErr := report.Open(filepath.Join(dir, "report"))
 	if readErr != nil {
 		return nil, did, fmt.Errorf("%w\n%s", errors.Join(err, readErr), strings.TrimSpace(output.String()))
 	}
-	var r report.Report
-	return &r, did, json.Unmarshal(data, &r)
+	return r, did, nil
 }
 
 func total(verdicts map[result.Verdict][]int) (n int) {
@@ -238,13 +221,4 @@ func total(verdicts map[result.Verdict][]int) (n int) {
 		n += len(runs)
 	}
 	return n
-}
-
-func sortedNames(m map[string]map[result.Verdict][]int) []string {
-	names := make([]string, 0, len(m))
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

@@ -1,15 +1,14 @@
-// Command durations records how long each check took. It reads the reports of default runs on kind, and of published runs that used --slow.
+//go:build linux
+
 package main
 
 import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"log"
 	"math"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report"
@@ -19,31 +18,18 @@ import (
 
 const durationsFile = "internal/run/durations/durations.json"
 
-func main() {
-	if len(os.Args) < 2 {
-		log.Fatal("usage: durations REPORT|BUNDLE...")
-	}
-	if err := updateDurations(os.Args[1:]); err != nil {
-		log.Fatal(err)
-	}
-}
-
-func openReport(path string) (*report.Report, error) {
-	if files, err := bundle.Open(path); err == nil && strings.HasSuffix(path, ".tar.gz") {
-		return files.Report()
-	}
-	return report.Open(path)
-}
-
 // updateDurations stores the check durations from the reports. For a --slow or --essential run, it skips a duration that is close to the stored value.
 func updateDurations(paths []string) error {
+	if len(paths) == 0 {
+		return errors.New("name at least one report or bundle")
+	}
 	var all durations.Records
 	stored, err := os.ReadFile(durationsFile)
 	if err = errors.Join(err, json.Unmarshal(stored, &all)); err != nil {
 		return err
 	}
 	for _, path := range paths {
-		r, err := openReport(path)
+		r, err := bundle.OpenReport(path)
 		if err != nil {
 			return err
 		}

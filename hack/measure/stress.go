@@ -11,12 +11,13 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
@@ -111,48 +112,19 @@ func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 
 // descendantPIDs returns the PIDs of all descendants of a process that have the given program name.
 func descendantPIDs(ancestorPID int, name string) (pids []int) {
-	children, names := map[int][]int{}, map[int]string{}
-	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is well formed
-	for _, path := range stats {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			continue // the process has exited
-		}
-		pid, parent, program, ok := parseStat(string(text))
-		if ok {
-			children[parent] = append(children[parent], pid)
-			names[pid] = program
+	children := map[int][]procfs.ProcStat{}
+	all, _ := procfs.AllProcs() // empty without /proc
+	for _, p := range all {
+		if stat, err := p.Stat(); err == nil { // otherwise the process has exited
+			children[stat.PPID] = append(children[stat.PPID], stat)
 		}
 	}
-	var visit func(pid int)
-	visit = func(pid int) {
-		for _, child := range children[pid] {
-			if names[child] == name {
-				pids = append(pids, child)
-			}
-			visit(child)
+	for queue := children[ancestorPID]; len(queue) > 0; queue = append(queue[1:], children[queue[0].PID]...) {
+		if queue[0].Comm == name {
+			pids = append(pids, queue[0].PID)
 		}
 	}
-	visit(ancestorPID)
 	return pids
-}
-
-func parseStat(text string) (pid, parent int, name string, ok bool) {
-	before, after, found := strings.Cut(text, " (")
-	name, rest, closed := strings.CutLast(after, ") ")
-	if !found || !closed {
-		return 0, 0, "", false
-	}
-	fields := strings.Fields(rest)
-	if len(fields) < 2 {
-		return 0, 0, "", false
-	}
-	pid, err := strconv.Atoi(before)
-	if err != nil {
-		return 0, 0, "", false
-	}
-	parent, err = strconv.Atoi(fields[1])
-	return pid, parent, name, err == nil
 }
 
 // smallDiskSize is the size of the tmpfs for the run's temporary files. etcd alone takes 130 MiB at startup.

@@ -3,6 +3,10 @@
 package main
 
 import (
+	"errors"
+	"os"
+	"os/exec"
+	"slices"
 	"testing"
 
 	"github.com/service-conformance/conformance/internal/report"
@@ -57,15 +61,19 @@ func TestOnlyDecidedVerdictsAreCompared(t *testing.T) {
 	}
 }
 
-func TestParseStat(t *testing.T) {
-	pid, parent, name, ok := parseStat("42 (a (b) c) S 7 42 42 0")
-	if pid != 42 || parent != 7 || name != "a (b) c" || !ok {
-		t.Errorf("%d %d %q %v", pid, parent, name, ok)
+func TestDescendantsAreFoundByName(t *testing.T) {
+	child := exec.Command("cat")
+	input, err := child.StdinPipe()
+	if err = errors.Join(err, child.Start()); err != nil {
+		t.Fatal(err)
 	}
-	for _, text := range []string{"", "42", "42 (a", "42 (a) S", "x (a) S 7 1"} {
-		if _, _, _, ok := parseStat(text); ok {
-			t.Errorf("%q is taken", text)
-		}
+	defer child.Wait()
+	defer input.Close()
+	if got := descendantPIDs(os.Getppid(), "cat"); !slices.Contains(got, child.Process.Pid) {
+		t.Errorf("got %v, want the grandchild %d", got, child.Process.Pid)
+	}
+	if got := descendantPIDs(os.Getpid(), "dog"); len(got) > 0 {
+		t.Errorf("got %v for another name", got)
 	}
 }
 
