@@ -5,6 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"net/netip"
+	"slices"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -12,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -98,4 +102,32 @@ func (n *Network) ExcludeNode(ctx context.Context, node string, excluded bool) e
 		run = cmp.Or(harness.Active.RunID, "run")
 	}
 	return insist.Patch(ctx, n.Client().CoreV1().Nodes(), node, types.MergePatchType, testobjects.NodeExclusion(run))
+}
+
+// maxAddressChanges is how many times ExpectAtPublished switches to new addresses. After that, the last addresses must work.
+const maxAddressChanges = 5
+
+// ExpectAtPublished is like ExpectWithin, for addresses that the implementation may replace, such as those of a load balancer. While the cases fail,
+// it calls published(). If that returns a different, non-empty list, it updates *addresses, builds new cases with casesAt, and starts over.
+func (n *Network) ExpectAtPublished(ctx context.Context, what string, within time.Duration, addresses *[]netip.Addr, published func() []netip.Addr,
+	casesAt func([]netip.Addr) []Case,
+) [][]candidate.Outcome {
+	ginkgo.GinkgoHelper()
+	for restarts := 0; ; restarts++ {
+		cases, replaced := casesAt(*addresses), false
+		for i := range cases {
+			cases[i].superseded = func() bool {
+				now := published()
+				replaced = restarts < maxAddressChanges && len(now) > 0 && !slices.Equal(now, *addresses)
+				if replaced {
+					Record("published addresses", "%s: %v replaced %v", what, now, *addresses)
+					*addresses = now
+				}
+				return replaced
+			}
+		}
+		if outcomes := n.ExpectWithin(ctx, what, within, cases...); !replaced {
+			return outcomes
+		}
+	}
 }

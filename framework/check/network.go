@@ -13,11 +13,8 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/journal"
@@ -26,7 +23,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/transcript"
-	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
 // Network gives a check the data plane under test: its nodes, pods and clients, and their control plane. If one of its setup methods
@@ -362,68 +358,4 @@ func ServiceAddress(svc *corev1.Service, port int32) netip.AddrPort {
 		Abort("Service %s has no cluster IP: spec.clusterIP is %q", svc.Name, svc.Spec.ClusterIP)
 	}
 	return netip.AddrPortFrom(a, uint16(port))
-}
-
-// Endpoint returns a ready and serving EndpointSlice endpoint for a pod.
-func Endpoint(pod candidate.Pod, family corev1.IPFamily) discoveryv1.Endpoint {
-	ready, node := true, pod.Node
-	return discoveryv1.Endpoint{
-		Addresses: []string{AddressOf(pod.Addresses, family).String()}, NodeName: &node,
-		Conditions: discoveryv1.EndpointConditions{Ready: &ready, Serving: &ready},
-	}
-}
-
-// Slice builds, but does not create, an EndpointSlice for svc that lists the pods as ready endpoints in the primary IP family.
-// Each port has the name and protocol of a Service port, and its numeric targetPort.
-func (n *Network) Slice(svc *corev1.Service, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
-	return newEndpointSlice(n.Name(svc.Name), svc, n.PrimaryFamily(), pods...)
-}
-
-func newEndpointSlice(name string, svc *corev1.Service, family corev1.IPFamily, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
-	s := &discoveryv1.EndpointSlice{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: name, Namespace: svc.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: svc.Name},
-		},
-		AddressType: discoveryv1.AddressType(family),
-	}
-	for _, p := range svc.Spec.Ports {
-		number := p.TargetPort.IntVal
-		if number == 0 {
-			number = p.Port
-		}
-		s.Ports = append(s.Ports, discoveryv1.EndpointPort{Name: &p.Name, Protocol: &p.Protocol, Port: &number})
-	}
-	for _, pod := range pods {
-		s.Endpoints = append(s.Endpoints, Endpoint(pod, family))
-	}
-	return s
-}
-
-// CreateSlice creates an EndpointSlice and returns it as stored.
-func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
-	ginkgo.GinkgoHelper()
-	created, err := insist.Create(ctx, n.sliceClient(s), s)
-	Must(err)
-	return created
-}
-
-// UpdateSlice replaces an EndpointSlice and returns it as stored.
-func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
-	ginkgo.GinkgoHelper()
-	n.noteChangeBegins()
-	updated, err := insist.Update(ctx, n.sliceClient(s), s)
-	Must(err)
-	return updated
-}
-
-// DeleteSlice deletes an EndpointSlice.
-func (n *Network) DeleteSlice(ctx context.Context, s *discoveryv1.EndpointSlice) {
-	ginkgo.GinkgoHelper()
-	n.noteChangeBegins()
-	Must(insist.Delete(ctx, n.sliceClient(s), s.Name, metav1.DeleteOptions{}))
-}
-
-func (n *Network) sliceClient(s *discoveryv1.EndpointSlice) apiclient.Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
-	ginkgo.GinkgoHelper()
-	return n.ControlPlane.Client().DiscoveryV1().EndpointSlices(s.Namespace)
 }

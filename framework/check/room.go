@@ -6,23 +6,19 @@ import (
 	"math/big"
 	"net/netip"
 	"strings"
+	"sync"
 
 	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
 // headroomFactor keeps room for other clients: a check that needs n addresses or ports of a shared range runs only if
 // headroomFactor*n are free. With this value, a check that needs 64 addresses fits in a /24.
 const headroomFactor = 3
-
-// Backends declares that the check runs up to n pods per node on a two-node cluster. Use it only if n exceeds contract.UsualBackends.
-func Backends(n int) Option { return func(d *Declaration) { d.Backends = n } }
-
-// PreferExclusive gives the check a dedicated control plane if the environment can provide one. Otherwise, as on a cluster with real
-// workloads, the check shares the control plane, so it must be correct and harmless alongside other clients.
-func PreferExclusive() Option { return func(d *Declaration) { d.Exclusive = true } }
 
 // NeedAddresses ends the check as not tested if the Service CIDR is too full for n more addresses: other clients could
 // be starved, and a rejection would not be a bug. If only other checks fill the range, this check is retried later.
@@ -77,4 +73,33 @@ func (cp *ControlPlane) AddressOwners(ctx context.Context, cidr netip.Prefix) ma
 		}
 	}
 	return owners
+}
+
+// bulkNamespace tracks the namespace that gets the next of a check's hundreds of Services (see InBulk). An empty name means the check's main namespace.
+type bulkNamespace struct {
+	mu           sync.Mutex
+	name         string
+	serviceCount int
+	added        []string // the namespaces that InBulk has created
+	of           sync.Map // maps a Service name to its namespace, for Services outside the check's main namespace
+}
+
+// InBulk returns an option for a check that creates hundreds of Services. On a user's cluster, it spreads them over
+// several namespaces, because each namespace may have a quota.
+func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
+	const perNamespace = contract.ServicesPerNamespace - 20 // leave room for the check's other Services
+	return func(svc *corev1.Service) {
+		b := &cp.bulk
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.serviceCount++
+		if cp.usersCluster && b.serviceCount > perNamespace {
+			b.name, b.serviceCount = cp.NewNamespace(ctx), 1
+			b.added = append(b.added, b.name)
+		}
+		svc.Namespace = b.name
+		if b.name != "" {
+			b.of.Store(svc.Name, b.name)
+		}
+	}
 }

@@ -16,10 +16,6 @@ import (
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-// Disruptive keeps a check from running on clusters with real workloads. reason says what the check does: "it floods the proxy with updates".
-// The option is needed only for risks that no single API request reveals, because unsafe requests are blocked on such clusters anyway.
-func Disruptive(reason string) Option { return func(d *Declaration) { d.Disruptive = reason } }
-
 // InUse reports whether the cluster has real workloads. If so, the suite blocks any request that could affect them.
 func (cp *ControlPlane) InUse() bool {
 	what := harness.Active.Candidate.Describe()

@@ -3,13 +3,17 @@ package check
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/netip"
+	"sync"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
+	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/environment"
@@ -54,4 +58,44 @@ func (cp *ControlPlane) AddServiceCIDR(ctx context.Context, cidrs ...string) str
 		cp.Do(ctx, "DELETE", ServiceCIDRs+"/"+name, "", nil)
 	})
 	return name
+}
+
+// RangeUse says what a check does with a range of the Service CIDR matrix.
+type RangeUse string
+
+// The uses.
+const (
+	Sample   RangeUse = ""       // a bounded number of Services: every range will do
+	Fill     RangeUse = "always" // every address is handed out: small ranges only
+	FillSlow RangeUse = "slow"   // every address of the large ranges that --slow adds
+)
+
+type matrixEntry struct {
+	CIDR string   `json:"cidr"`
+	Fill RangeUse `json:"fill"`
+}
+
+var matrix = sync.OnceValue(func() []matrixEntry {
+	var f struct {
+		ServiceCIDRs []matrixEntry `json:"serviceCIDRs"`
+		Clusters     []any         `json:"clusters"` // of tier kind
+	}
+	if err := yaml.UnmarshalStrict(fixtures.Read("servicecidrs.yaml"), &f); err != nil {
+		panic(fmt.Sprintf("embedded servicecidrs.yaml: %v", err))
+	}
+	for _, e := range f.ServiceCIDRs {
+		netip.MustParsePrefix(e.CIDR)
+	}
+	return f.ServiceCIDRs
+})
+
+// ServiceCIDRMatrix returns the ranges of the Service CIDR matrix that allow the use.
+func ServiceCIDRMatrix(use RangeUse) []string {
+	var cidrs []string
+	for _, e := range matrix() {
+		if use == Sample || e.Fill == use {
+			cidrs = append(cidrs, e.CIDR)
+		}
+	}
+	return cidrs
 }
