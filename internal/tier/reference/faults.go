@@ -38,11 +38,10 @@ func newConfiguredBook(behaviors map[spec.Declarable]string, faults Faults) *boo
 var balancerFaults = []faultEdit{
 	{fault.New("load-balancers-never-made", "No load balancer is provisioned for a LoadBalancer Service.",
 		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault), func(b *book) { syncAllBalancers.In(b).Off() }},
-	{fault.New("load-balancer-name-too-long", "A Service with a name of 63 characters gets no load balancer.", spec.ProxyLoadBalancerCreated), func(b *book) {
-		needsBalancer.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
-			return func(w *world, svc *corev1.Service) bool { return len(svc.Name) < 63 && right(w, svc) }
-		})
-	}},
+	{fault.New("load-balancer-name-too-long", "A Service with a name of 63 characters gets no load balancer.",
+		spec.ProxyLoadBalancerCreated), needsBalancer.Wrapped(func(right balancerWantedRule) balancerWantedRule {
+		return func(w *world, svc *corev1.Service) bool { return len(svc.Name) < 63 && right(w, svc) }
+	})},
 	{fault.New("load-balancers-of-any-class", "The default implementation provisions load balancers regardless of loadBalancerClass.",
 		spec.ProxyLoadBalancerClassIgnored), func(b *book) {
 		foreign := map[types.UID]bool{} // Services whose status another controller has set
@@ -211,9 +210,8 @@ var balancerFaults = []faultEdit{
 }
 
 var podAndNodeFaults = []faultEdit{
-	{fault.New("proxy-awaits-address", "The proxy programs nothing until its Node has an IP address.", spec.ProxyStartBeforeNode), func(b *book) {
-		proxyCanSync.In(b).Replace(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })
-	}},
+	{fault.New("proxy-awaits-address", "The proxy programs nothing until its Node has an IP address.",
+		spec.ProxyStartBeforeNode), proxyCanSync.Replaced(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })},
 	{fault.New("proxy-awaits-node", "The proxy programs nothing until its Node exists.",
 		spec.ProxyStartBeforeNode), func(b *book) { proxyCanSync.In(b).Replace(func(n *corev1.Node) bool { return n != nil }) }},
 	{fault.New("zone-change-missed", "The proxy ignores changes to its Node's zone after startup.",
@@ -223,22 +221,16 @@ var podAndNodeFaults = []faultEdit{
 	{fault.New("readiness-probe-ignored", "A Pod stays ready when its readiness probe fails.",
 		spec.ProxyUnreadyEndpointAvoided), func(b *book) { readinessFromProbe.In(b).Replace(func(bool) bool { return true }) }},
 	{fault.New("terminating-connections-cut", "Connections to a Pod are broken as soon as it starts terminating.",
-		spec.ProxyTerminatingConnectionsKept), func(b *book) {
-		connectionEpochAfterTermination.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
-	}},
+		spec.ProxyTerminatingConnectionsKept), connectionEpochAfterTermination.Replaced(func(connectionEpoch int) int { return connectionEpoch + 1 })},
 	{fault.New("unready-connections-cut", "Connections to a Pod are broken as soon as it stops serving.",
-		spec.ProxyBackendChangeLossless), func(b *book) {
-		connectionEpochAfterUnready.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
-	}},
+		spec.ProxyBackendChangeLossless), connectionEpochAfterUnready.Replaced(func(connectionEpoch int) int { return connectionEpoch + 1 })},
 }
 
 var packetFaults = []faultEdit{
 	{fault.New("outside-backends-unserved", "Endpoints that are neither Pods nor nodes get no connections.",
 		spec.ProxyOutsideBackends), func(b *book) { reachesExternalBackends.In(b).Off() }},
 	{fault.New("outside-backends-from-outside", "External clients cannot reach endpoints outside the cluster.",
-		spec.ProxyOutsideBackends), func(b *book) {
-		reachesExternalBackends.In(b).Replace(func(from *sender) bool { return from.inCluster })
-	}},
+		spec.ProxyOutsideBackends), reachesExternalBackends.Replaced(func(from *sender) bool { return from.inCluster })},
 	{fault.New("fragments-lost", "Fragmented datagrams sent through a Service are dropped.",
 		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *payloadTransfer) bool {
 		return c.protocol == corev1.ProtocolUDP && c.payloadSize > maxUnfragmentedPayload
@@ -262,45 +254,35 @@ var packetFaults = []faultEdit{
 		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.backendHasSmallMTU && c.payloadSize > candidate.NarrowMTU })},
 	{fault.New("too-big-untold-to-backends", "A backend gets no ICMP error when its packets exceed the MTU of the client's link.",
 		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.clientHasSmallMTU && c.payloadSize > candidate.NarrowMTU })},
-	{proxy.HeadlessProxied, func(b *book) {
-		passThroughDestination.In(b).Replace(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {
-			if d.world.podsByAddress[p.To.Addr()] != nil {
-				if to, ok := d.world.currentObjects().HeadlessTarget(p.To, p.Protocol); ok {
-					return to
-				}
+	{proxy.HeadlessProxied, passThroughDestination.Replaced(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {
+		if d.world.podsByAddress[p.To.Addr()] != nil {
+			if to, ok := d.world.currentObjects().HeadlessTarget(p.To, p.Protocol); ok {
+				return to
 			}
-			return p.To
-		})
-	}},
+		}
+		return p.To
+	})},
 	{fault.New("reply-from-the-pod", "The reply comes from the endpoint's own address.",
 		spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable),
 		func(b *book) { replyComesFromServiceIP.In(b).Off() }}, // the client discards replies from an unexpected address
 	{fault.New("busy-udp-flow-stale", "A UDP flow that is never idle stays pinned to a removed endpoint.",
-		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		reroutesUDPFlow.In(b).Replace(func(f *flow, busy bool) bool { return f == nil || !busy })
-	}},
+		spec.ProxyUDPFlowFollowsEndpoints), reroutesUDPFlow.Replaced(func(f *flow, busy bool) bool { return f == nil || !busy })},
 	{fault.New("udp-socket-pinned-silently", "A connected UDP socket keeps sending to a deleted Pod, and gets no error.",
 		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
 		pinUDPSockets(b)
 		abortsPinnedSocket.In(b).Off()
 	}},
 	{fault.New("udp-flow-older-than-proxy-stale", "A UDP flow that started before a proxy restart stays pinned to a removed endpoint.",
-		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		reroutesUDPFlow.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.proxyStartCount == f.proxyNode.Starts() })
-	}},
+		spec.ProxyUDPFlowFollowsEndpoints), reroutesUDPFlow.Replaced(func(f *flow, _ bool) bool { return f == nil || f.proxyStartCount == f.proxyNode.Starts() })},
 	{fault.New("restart-cuts-further-slices", "On startup, the proxy breaks the connections to all but the first endpoint that it sees for a Service.",
-		spec.ProxyRestartKeepsTraffic), func(b *book) {
-		keepsConnection.In(b).Replace(func(f *flow, ipv6 bool) bool {
-			return f.decision.Answer != proxy.Forward || f.proxyStartCount == f.proxyNode.Starts() || f.proxyNode.IsFirst(f.decision, ipv6)
-		})
-	}},
+		spec.ProxyRestartKeepsTraffic), keepsConnection.Replaced(func(f *flow, ipv6 bool) bool {
+		return f.decision.Answer != proxy.Forward || f.proxyStartCount == f.proxyNode.Starts() || f.proxyNode.IsFirst(f.decision, ipv6)
+	})},
 	{fault.New("only-terminating-pod-loses-connections", "Established connections break when the only Pod of a Service starts to terminate.",
-		spec.ProxyTerminatingConnectionsKept), func(b *book) {
-		keepsConnection.In(b).Replace(func(f *flow, ipv6 bool) bool {
-			endpoints := f.proxyNode.EndpointsOf(f.decision, ipv6)
-			return len(endpoints) != 1 || !endpoints[0].Terminating
-		})
-	}},
+		spec.ProxyTerminatingConnectionsKept), keepsConnection.Replaced(func(f *flow, ipv6 bool) bool {
+		endpoints := f.proxyNode.EndpointsOf(f.decision, ipv6)
+		return len(endpoints) != 1 || !endpoints[0].Terminating
+	})},
 	{fault.New("health-of-connected-kept", "Open connections to a health check node port keep getting 200 after the Service is deleted.",
 		spec.ProxyHealthCheckPortCloses), func(b *book) { reevaluatesHealthCheck.In(b).Replace(func(connected bool) bool { return !connected }) }},
 	{fault.New("ended-connection-remembered", "A connection that reuses a client source port goes to the previous connection's endpoint, even if it was removed.",
@@ -308,22 +290,16 @@ var packetFaults = []faultEdit{
 	{fault.New("flows-of-one-port-confused", "If a client uses one source port for several addresses with the same endpoint, only the first connection succeeds.",
 		spec.ProxySourcePortShared), func(b *book) { sharedSourcePortAllowed.In(b).Off() }},
 	{fault.New("dns-reverse-remembered", "A PTR record keeps its first name after the cluster IP is reassigned to another Service.",
-		spec.ProxyDNSReverse), func(b *book) {
-		choosePTRAnswer.In(b).Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })
-	}},
+		spec.ProxyDNSReverse), choosePTRAnswer.Replaced(func(before, now candidate.Resolution) candidate.Resolution { return before })},
 	{fault.New("dns-miss-remembered", "A name that was queried before it existed does not resolve for another minute.",
 		spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames),
 		func(b *book) {
 			negativeAnswerExpired.In(b).Replace(func(ago time.Duration) bool { return ago > time.Minute })
 		}},
 	{fault.New("equal-ports-unanswered", "A client whose source port equals the Service port gets no response.",
-		spec.ProxyRedirectTransparent), func(b *book) {
-		replyComesFromServiceIP.In(b).Replace(func(source, to netip.AddrPort) bool { return source.Port() != to.Port() })
-	}},
+		spec.ProxyRedirectTransparent), replyComesFromServiceIP.Replaced(func(source, to netip.AddrPort) bool { return source.Port() != to.Port() })},
 	{fault.New("busy-udp-flow-lost", "A UDP flow that is never idle does not recover if it started before the Service had endpoints.",
-		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		reroutesUDPFlow.In(b).Replace(func(f *flow, busy bool) bool { return f != nil || !busy })
-	}},
+		spec.ProxyUDPFlowFollowsEndpoints), reroutesUDPFlow.Replaced(func(f *flow, busy bool) bool { return f != nil || !busy })},
 	{fault.New("udp-flow-begun-early-lost", "A UDP flow that started while the Service had no endpoints does not recover when one is added.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { reroutesUDPFlow.In(b).Replace(func(f *flow, _ bool) bool { return f != nil }) }},
 	{fault.New("nftables-range-not-added", "In nftables mode, traffic to unallocated addresses in an added ServiceCIDR is not dropped.",
@@ -331,15 +307,13 @@ var packetFaults = []faultEdit{
 }
 
 func keepBalancerIf(of func(*corev1.Service) bool) func(*book) {
-	return func(b *book) {
-		deleteBalancer.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
-			return func(w *world, svc *corev1.Service) {
-				if !of(svc) {
-					right(w, svc)
-				}
+	return deleteBalancer.Wrapped(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		return func(w *world, svc *corev1.Service) {
+			if !of(svc) {
+				right(w, svc)
 			}
-		})
-	}
+		}
+	})
 }
 
 // maxUnfragmentedPayload is the largest UDP payload in a 1500-byte IPv4 packet. A faulty proxy stalls after stalledStreamSize bytes.
@@ -347,9 +321,7 @@ const maxUnfragmentedPayload, stalledStreamSize = 1472, 64 << 10
 
 // dropTransfersIf returns a function that injects a bug: payloads that are sent through a Service are dropped if lost returns true.
 func dropTransfersIf(lost func(*payloadTransfer) bool) func(*book) {
-	return func(b *book) {
-		deliversPayload.In(b).Replace(func(c *payloadTransfer) bool { return !c.viaService || !lost(c) })
-	}
+	return deliversPayload.Replaced(func(c *payloadTransfer) bool { return !c.viaService || !lost(c) })
 }
 
 // neverRetryAddressRequest returns a function that injects a bug: a load balancer stays pending forever once its requested address was found in use.

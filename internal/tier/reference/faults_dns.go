@@ -9,11 +9,10 @@ import (
 )
 
 var dnsReplicaFaults = []faultEdit{
-	{fault.New("dns-replica-never-updates", "One of two DNS replicas keeps its first answer to each query for ever.", spec.ProxyDNSClusterIP, spec.ProxyDNSReverse), func(b *book) {
-		dnsCacheTTL.In(b).Replace(func(replica int, configured time.Duration) time.Duration {
-			return configured + time.Duration(replica)*1000*time.Hour
-		})
-	}},
+	{fault.New("dns-replica-never-updates", "One of two DNS replicas keeps its first answer to each query for ever.",
+		spec.ProxyDNSClusterIP, spec.ProxyDNSReverse), dnsCacheTTL.Replaced(func(replica int, configured time.Duration) time.Duration {
+		return configured + time.Duration(replica)*1000*time.Hour
+	})},
 }
 
 var dnsSearchListFaults = []faultEdit{
@@ -33,9 +32,7 @@ var dnsSearchListFaults = []faultEdit{
 }
 
 func changeSearchList(change func(p *candidate.Pod, right []string) []string) func(*book) {
-	return func(b *book) {
-		dnsSearchList.In(b).Wrap(func(right searchListRule) searchListRule {
-			return func(p *candidate.Pod) []string { return change(p, right(p)) }
-		})
-	}
+	return dnsSearchList.Wrapped(func(right searchListRule) searchListRule {
+		return func(p *candidate.Pod) []string { return change(p, right(p)) }
+	})
 }

@@ -98,9 +98,7 @@ var pathFaults = []faultEdit{
 }
 
 func blockPathsIf(matches func(*trafficPath) bool) func(*book) {
-	return func(b *book) {
-		isPathOpen.In(b).Wrap(func(open func(*trafficPath) bool) func(*trafficPath) bool {
-			return func(p *trafficPath) bool { return open(p) && !matches(p) }
-		})
-	}
+	return isPathOpen.Wrapped(func(open func(*trafficPath) bool) func(*trafficPath) bool {
+		return func(p *trafficPath) bool { return open(p) && !matches(p) }
+	})
 }

@@ -14,9 +14,7 @@ var packetLevelFaults = []faultEdit{
 	{fault.New("time-wait-syn-dropped", "The first SYN from a source port whose last connection was closed in order is dropped.",
 		spec.ProxySourcePortReused), func(b *book) { canReuseSourcePort.In(b).Replace(func(*payloadTransfer) bool { return false }) }},
 	{fault.New("half-close-ends-node-port", "Through a node port, a client's FIN ends both directions of the connection.",
-		spec.ProxyHalfClose), func(b *book) {
-		supportsHalfClose.In(b).Replace(func(c *payloadTransfer) bool { return c.kind != proxy.NodePort })
-	}},
+		spec.ProxyHalfClose), supportsHalfClose.Replaced(func(c *payloadTransfer) bool { return c.kind != proxy.NodePort })},
 	{fault.New("no-room-for-tunnel", "Through a node port to another node, a single TCP segment within 50 bytes of the MTU is dropped.",
 		spec.ProxyPacketSizes), dropTransfersIf(func(c *payloadTransfer) bool {
 		size := c.payloadSize + c.headerSize()

@@ -23,69 +23,59 @@ var startupAndPodSelectionFaults = []clusterFaultEdit{
 		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates),
 		func(b *clusterBook) { recordRestored.In(b).Off() }},
 	{fault.New("restart-frees-health-check-node-ports", "The repair pass at startup releases health check node ports that are in use.",
-		spec.AllocNodePortRecordSurvivesRestart), func(b *clusterBook) {
-		recordRestored.In(b).Replace(func(s *Server, rules *service.Rules) error {
-			err := s.restore(rules)
-			stored, _ := s.store.list(services, "")
-			for _, e := range stored {
-				onlyHealth := e.stored.(*corev1.Service).DeepCopy()
-				onlyHealth.Spec.ClusterIP, onlyHealth.Spec.ClusterIPs, onlyHealth.Spec.Ports = "", nil, nil
-				rules.Delete(onlyHealth)
-			}
-			return err
-		})
-	}},
+		spec.AllocNodePortRecordSurvivesRestart), recordRestored.Replaced(func(s *Server, rules *service.Rules) error {
+		err := s.restore(rules)
+		stored, _ := s.store.list(services, "")
+		for _, e := range stored {
+			onlyHealth := e.stored.(*corev1.Service).DeepCopy()
+			onlyHealth.Spec.ClusterIP, onlyHealth.Spec.ClusterIPs, onlyHealth.Spec.Ports = "", nil, nil
+			rules.Delete(onlyHealth)
+		}
+		return err
+	})},
 	{fault.New("second-server-own-record", "Each API server knows only the allocations that existed at its startup and those it made itself.",
-		spec.AllocRecordShared, spec.AllocNodePortRecordShared, spec.AllocRecordMigrates), func(b *clusterBook) {
-		shareAllocations.In(b).Replace(func(_, another *Server, _ map[string]bool) (*service.Rules, error) {
-			return another.rulesWithPrivateAllocations()
-		})
-	}},
+		spec.AllocRecordShared, spec.AllocNodePortRecordShared,
+		spec.AllocRecordMigrates), shareAllocations.Replaced(func(_, another *Server, _ map[string]bool) (*service.Rules, error) {
+		return another.rulesWithPrivateAllocations()
+	})},
 	{fault.New("bitmap-not-shared", "API servers that use a bitmap and those that use IPAddress objects do not see each other's allocations.",
-		spec.AllocRecordMigrates), func(b *clusterBook) {
-		shareAllocations.In(b).Wrap(func(right shareAllocationsRule) shareAllocationsRule {
-			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
-				if _, otherRecord := gates[multiCIDRFeatureGate]; otherRecord {
-					return another.rulesWithPrivateAllocations()
-				}
-				return right(s, another, gates)
+		spec.AllocRecordMigrates), shareAllocations.Wrapped(func(right shareAllocationsRule) shareAllocationsRule {
+		return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
+			if _, otherRecord := gates[multiCIDRFeatureGate]; otherRecord {
+				return another.rulesWithPrivateAllocations()
 			}
-		})
-	}},
+			return right(s, another, gates)
+		}
+	})},
 	{fault.New("repair-frees-new", "On startup, an API server releases the cluster IPs of Services created in the last minute.",
-		spec.AllocRepairKeepsUsed), func(b *clusterBook) {
-		shareAllocations.In(b).Wrap(func(right shareAllocationsRule) shareAllocationsRule {
-			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
-				rules, err := right(s, another, gates)
-				if err == nil {
-					s.releaseRecentAllocations(rules)
-				}
-				return rules, err
+		spec.AllocRepairKeepsUsed), shareAllocations.Wrapped(func(right shareAllocationsRule) shareAllocationsRule {
+		return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
+			rules, err := right(s, another, gates)
+			if err == nil {
+				s.releaseRecentAllocations(rules)
 			}
-		})
-	}},
+			return rules, err
+		}
+	})},
 	{fault.New("second-range-ignored", "An API server restarted with dual-stack Service CIDRs keeps using its previous CIDRs.",
 		spec.APIDualStackEnabledNew), func(b *clusterBook) { rangesChanged.In(b).Off() }},
 	{fault.New("existing-become-dual-stack", "Enabling dual-stack on the cluster changes the ipFamilyPolicy of existing Services.",
-		spec.APIDualStackEnabledExisting), func(b *clusterBook) {
-		rangesChanged.In(b).Wrap(func(right func(*Server, []netip.Prefix)) func(*Server, []netip.Prefix) {
-			return func(s *Server, prefixes []netip.Prefix) {
-				right(s, prefixes)
-				stored, _ := s.store.list(services, "")
-				for _, e := range stored {
-					changed := e.stored.(*corev1.Service).DeepCopy()
-					changed.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicyPreferDualStack)
-					_, _ = s.store.update(services, e, changed, s.viewer(services), nil)
-				}
+		spec.APIDualStackEnabledExisting), rangesChanged.Wrapped(func(right func(*Server, []netip.Prefix)) func(*Server, []netip.Prefix) {
+		return func(s *Server, prefixes []netip.Prefix) {
+			right(s, prefixes)
+			stored, _ := s.store.list(services, "")
+			for _, e := range stored {
+				changed := e.stored.(*corev1.Service).DeepCopy()
+				changed.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicyPreferDualStack)
+				_, _ = s.store.update(services, e, changed, s.viewer(services), nil)
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("kubernetes-not-on-first", "The \"kubernetes\" Service gets the second address of the Service CIDR.",
-		spec.AllocFirstAddressKubernetes, spec.AllocExample24StaticStart, spec.AllocExample20StaticStart, spec.AllocExample16StaticStart), func(b *clusterBook) {
-		kubernetesAddress.In(b).Wrap(func(right func(netip.Prefix) netip.Addr) func(netip.Prefix) netip.Addr {
-			return func(primary netip.Prefix) netip.Addr { return right(primary).Next() }
-		})
-	}},
+		spec.AllocFirstAddressKubernetes, spec.AllocExample24StaticStart, spec.AllocExample20StaticStart,
+		spec.AllocExample16StaticStart), kubernetesAddress.Wrapped(func(right func(netip.Prefix) netip.Addr) func(netip.Prefix) netip.Addr {
+		return func(primary netip.Prefix) netip.Addr { return right(primary).Next() }
+	})},
 	{fault.New("selector-all-namespaces", "Pods in other namespaces are selected.",
 		spec.ProxySelectorAllLabels), func(b *clusterBook) { podSearchNamespace.In(b).Replace(func(string) string { return "" }) }},
 }
@@ -110,14 +100,12 @@ func (s *Server) releaseRecentAllocations(rules *service.Rules) {
 }
 
 var serviceCIDRAndControllerFaults = []clusterFaultEdit{
-	{fault.New("service-cidr-host-bits", "A ServiceCIDR with host bits set is accepted.", spec.AllocServiceCIDRValidation), func(b *clusterBook) {
-		newCIDRs.In(b).Wrap(func(right parseCIDRsRule) parseCIDRsRule {
-			return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(clearHostBits(texts)) }
-		})
-	}},
-	{fault.New("service-cidr-mutable", "The CIDRs of a ServiceCIDR can be changed.", spec.AllocServiceCIDRImmutable), func(b *clusterBook) {
-		cidrsKept.In(b).Replace(func(texts, _ []string) ([]netip.Prefix, field.ErrorList) { return parseCIDRs(texts) })
-	}},
+	{fault.New("service-cidr-host-bits", "A ServiceCIDR with host bits set is accepted.",
+		spec.AllocServiceCIDRValidation), newCIDRs.Wrapped(func(right parseCIDRsRule) parseCIDRsRule {
+		return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(clearHostBits(texts)) }
+	})},
+	{fault.New("service-cidr-mutable", "The CIDRs of a ServiceCIDR can be changed.",
+		spec.AllocServiceCIDRImmutable), cidrsKept.Replaced(func(texts, _ []string) ([]netip.Prefix, field.ErrorList) { return parseCIDRs(texts) })},
 	{fault.New("service-cidr-ignored", "An added ServiceCIDR is stored but has no effect.",
 		spec.AllocServiceCIDRAddsRange, spec.AllocServiceCIDROwnBands, spec.AllocRangeIPv430), func(b *clusterBook) { rangeAdded.In(b).Off() }},
 	{fault.New("service-cidr-deleted-gives", "A terminating ServiceCIDR is still used for new allocations.",
@@ -131,32 +119,28 @@ var serviceCIDRAndControllerFaults = []clusterFaultEdit{
 	{fault.New("controllers-forget-gap", "After a restart, controllers do not reconcile an object until it changes.",
 		spec.ProxyEndpointsSettle), func(b *clusterBook) { reconcileAllServicesOnStart.In(b).Off() }},
 	{fault.New("controllers-only-add-after-gap", "After a restart, controllers reconcile only Services that have no EndpointSlices.",
-		spec.ProxyEndpointsSettle), func(b *clusterBook) {
-		reconcileAllServicesOnStart.In(b).Replace(func(s *Server) {
-			s.reconcileServices("", func(svc *corev1.Service) bool { return len(s.endpointSlicesOf(svc)) == 0 })
-		})
-	}},
+		spec.ProxyEndpointsSettle), reconcileAllServicesOnStart.Replaced(func(s *Server) {
+		s.reconcileServices("", func(svc *corev1.Service) bool { return len(s.endpointSlicesOf(svc)) == 0 })
+	})},
 	{fault.New("slices-outlive-service", "The EndpointSlices of a deleted Service are never deleted.",
 		spec.ProxySliceDeletedWithService), func(b *clusterBook) { deleteSlicesOfService.In(b).Off() }},
 	{fault.New("endpoints-outlive-service", "The Endpoints object of a deleted Service is never deleted.",
 		spec.ProxySliceDeletedWithService), func(b *clusterBook) { deleteEndpointsOfService.In(b).Off() }},
 	{fault.New("controllers-drop-burst", "The controllers overlook a new Service if more than 24 Services in its namespace have the same selector.",
-		spec.ProxySliceCreationLatency), func(b *clusterBook) {
-		reconcileChangedService.In(b).Wrap(func(right func(*Server, *corev1.Service)) func(*Server, *corev1.Service) {
-			return func(s *Server, svc *corev1.Service) {
-				all, _ := s.store.list(services, svc.Namespace)
-				alike := 0
-				for _, e := range all {
-					if len(svc.Spec.Selector) > 0 && maps.Equal(e.stored.(*corev1.Service).Spec.Selector, svc.Spec.Selector) {
-						alike++
-					}
-				}
-				if alike <= 24 {
-					right(s, svc)
+		spec.ProxySliceCreationLatency), reconcileChangedService.Wrapped(func(right func(*Server, *corev1.Service)) func(*Server, *corev1.Service) {
+		return func(s *Server, svc *corev1.Service) {
+			all, _ := s.store.list(services, svc.Namespace)
+			alike := 0
+			for _, e := range all {
+				if len(svc.Spec.Selector) > 0 && maps.Equal(e.stored.(*corev1.Service).Spec.Selector, svc.Spec.Selector) {
+					alike++
 				}
 			}
-		})
-	}},
+			if alike <= 24 {
+				right(s, svc)
+			}
+		}
+	})},
 	{fault.New("slice-edits-kept", "A modified or deleted controller-managed EndpointSlice is not restored until a Pod or the Service changes.",
 		spec.ProxySlicesRestored), func(b *clusterBook) { shouldRestoreSlice.In(b).Off() }},
 	{fault.New("service-cidr-edit-kept", "The default ServiceCIDR stays Ready with CIDRs that the API server is not configured with.",
@@ -180,12 +164,10 @@ var ipAddressFaults = []clusterFaultEdit{
 		ipAddressReserves.In(b).Replace(func(*Server, netip.Addr, *networkingv1.IPAddress) (transaction, error) { return noTransaction{}, nil })
 	}},
 	{fault.New("ip-address-taken-over", "A user-created IPAddress replaces the one that belongs to a Service.",
-		spec.AllocIPAddressDuplicateRefused), func(b *clusterBook) {
-		ipAddressReserves.In(b).Replace(func(s *Server, ip netip.Addr, _ *networkingv1.IPAddress) (transaction, error) {
-			s.addressReleased(ip)
-			return noTransaction{}, nil
-		})
-	}},
+		spec.AllocIPAddressDuplicateRefused), ipAddressReserves.Replaced(func(s *Server, ip netip.Addr, _ *networkingv1.IPAddress) (transaction, error) {
+		s.addressReleased(ip)
+		return noTransaction{}, nil
+	})},
 	{fault.New("ip-address-mutable", "The parent of an IPAddress can be changed.",
 		spec.AllocIPAddressParent), func(b *clusterBook) { ipAddressParent.In(b).Off() }},
 	{fault.New("ip-address-unlabeled", "The IPAddress of a Service has no labels.",
@@ -211,19 +193,17 @@ var openAPISchemaFaults = []clusterFaultEdit{
 
 // omitFromOpenAPI returns a fault that removes a key from the whole core/v1 OpenAPI document.
 func omitFromOpenAPI(f *fault.Fault, key string) clusterFaultEdit {
-	return clusterFaultEdit{f, func(b *clusterBook) {
-		schemaPublished.In(b).Wrap(func(right openAPIRule) openAPIRule {
-			return func(gv schema.GroupVersion) *openAPIDocument {
-				d := right(gv)
-				if gv != services.groupVersion() || d.err != nil {
-					return d
-				}
-				edited := *d
-				edited.data, edited.err = removeKeyFromJSON(d.data, key)
-				return &edited
+	return clusterFaultEdit{f, schemaPublished.Wrapped(func(right openAPIRule) openAPIRule {
+		return func(gv schema.GroupVersion) *openAPIDocument {
+			d := right(gv)
+			if gv != services.groupVersion() || d.err != nil {
+				return d
 			}
-		})
-	}}
+			edited := *d
+			edited.data, edited.err = removeKeyFromJSON(d.data, key)
+			return &edited
+		}
+	})}
 }
 
 func removeKeyFromJSON(data []byte, key string) ([]byte, error) {

@@ -40,30 +40,26 @@ var patchFaults = []requestFaultEdit{
 		changePatchResult(func(obj, _ object) { obj.SetResourceVersion("") })(b)
 	}},
 	{fault.New("patch-malformed-500", "A malformed patch returns 500.",
-		spec.APIPatchMalformed, spec.APIResourceVersionClientError), func(b *requestBook) {
-		patchApplied.In(b).Wrap(func(right modifyRule) modifyRule {
-			return func(rq *request, m modification) error {
-				err := right(rq, m)
-				if apierrors.IsBadRequest(err) {
-					return apierrors.NewInternalError(err)
-				}
-				return err
+		spec.APIPatchMalformed, spec.APIResourceVersionClientError), patchApplied.Wrapped(func(right modifyRule) modifyRule {
+		return func(rq *request, m modification) error {
+			err := right(rq, m)
+			if apierrors.IsBadRequest(err) {
+				return apierrors.NewInternalError(err)
 			}
-		})
-	}},
+			return err
+		}
+	})},
 	{fault.New("patch-refusal-lost", "A patch with an invalid result returns the unchanged Service instead of an error.",
-		spec.APIPatchValidation, spec.APIStrategicMergeClientError), func(b *requestBook) {
-		patchApplied.In(b).Wrap(func(right modifyRule) modifyRule {
-			return func(rq *request, m modification) error {
-				err := right(rq, m)
-				if e := rq.server.store.get(rq.resource, rq.namespace, rq.name); e != nil && apierrors.IsInvalid(err) {
-					rq.answer(http.StatusOK, e.view)
-					return nil
-				}
-				return err
+		spec.APIPatchValidation, spec.APIStrategicMergeClientError), patchApplied.Wrapped(func(right modifyRule) modifyRule {
+		return func(rq *request, m modification) error {
+			err := right(rq, m)
+			if e := rq.server.store.get(rq.resource, rq.namespace, rq.name); e != nil && apierrors.IsInvalid(err) {
+				rq.answer(http.StatusOK, e.view)
+				return nil
 			}
-		})
-	}},
+			return err
+		}
+	})},
 	{fault.New("patched-ports-by-number", "A patch merges ports that have the same number.",
 		spec.APIJSONPatchSameNumber, spec.APIMergePatchSameNumber, spec.APIStrategicMergeSameNumber, spec.APIStrategicMergePorts, spec.APIApplyPortKeys,
 		spec.APIApplyPortProtocolDefault), changePatchResult(func(obj, _ object) {
@@ -79,42 +75,37 @@ var patchFaults = []requestFaultEdit{
 	{fault.New("json-patch-value-null", "A missing value in a JSON patch is treated as null.",
 		spec.APIJSONPatchValue), func(b *requestBook) { operationsHaveValues.In(b).Off() }},
 	{fault.New("json-patch-first-only", "Only the first operation of a JSON patch is applied.",
-		spec.APIJSONPatch, spec.APIJSONPatchAtomic), func(b *requestBook) {
-		operationsApplied.In(b).Wrap(func(right jsonPatchRule) jsonPatchRule {
-			return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
-				return right(patch[:min(1, len(patch))], document)
-			}
-		})
-	}},
+		spec.APIJSONPatch, spec.APIJSONPatchAtomic), operationsApplied.Wrapped(func(right jsonPatchRule) jsonPatchRule {
+		return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
+			return right(patch[:min(1, len(patch))], document)
+		}
+	})},
 	{fault.New("json-patch-partial", "When a JSON patch operation fails, the preceding operations are still applied.",
-		spec.APIJSONPatchAtomic), func(b *requestBook) {
-		operationsApplied.In(b).Wrap(func(right jsonPatchRule) jsonPatchRule {
-			return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
-				patched, err := right(patch, document)
-				for err != nil && len(patch) > 0 {
-					patch = patch[:len(patch)-1]
-					patched, err = right(patch, document)
-				}
-				return patched, err
+		spec.APIJSONPatchAtomic), operationsApplied.Wrapped(func(right jsonPatchRule) jsonPatchRule {
+		return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
+			patched, err := right(patch, document)
+			for err != nil && len(patch) > 0 {
+				patch = patch[:len(patch)-1]
+				patched, err = right(patch, document)
 			}
-		})
-	}},
-	{fault.New("merge-patch-nulls", "A null value in a JSON merge patch does not remove the field.", spec.APIMergePatch), func(b *requestBook) {
-		mergeApplied.In(b).Wrap(func(right mergePatchRule) mergePatchRule {
-			return func(document, patch []byte) ([]byte, error) {
-				content := map[string]any{}
-				if _, err := kjson.UnmarshalStrict(patch, &content); err != nil {
-					return nil, err
-				}
-				removeKeys(content, func(_ string, v any) bool { return v == nil })
-				without, err := json.Marshal(content)
-				if err != nil {
-					return nil, err
-				}
-				return right(document, without)
+			return patched, err
+		}
+	})},
+	{fault.New("merge-patch-nulls", "A null value in a JSON merge patch does not remove the field.",
+		spec.APIMergePatch), mergeApplied.Wrapped(func(right mergePatchRule) mergePatchRule {
+		return func(document, patch []byte) ([]byte, error) {
+			content := map[string]any{}
+			if _, err := kjson.UnmarshalStrict(patch, &content); err != nil {
+				return nil, err
 			}
-		})
-	}},
+			removeKeys(content, func(_ string, v any) bool { return v == nil })
+			without, err := json.Marshal(content)
+			if err != nil {
+				return nil, err
+			}
+			return right(document, without)
+		}
+	})},
 	{fault.New("strategic-merge-server-error", "A strategic merge patch that cannot be applied returns a server error.",
 		spec.APIStrategicMergeClientError), func(b *requestBook) { strategicMergeRefused.In(b).Replace(asInternalError) }},
 	{fault.New("strategic-merge-plain", "A strategic merge patch is treated as a JSON merge patch.",
@@ -146,66 +137,56 @@ func changePatchResult(change func(obj, old object)) func(*requestBook) {
 }
 
 func changeStrategicPatch(change func(patch map[string]any)) func(*requestBook) {
-	return func(b *requestBook) {
-		strategicMergeApplied.In(b).Wrap(func(right strategicMergeRule) strategicMergeRule {
-			return func(document, patch map[string]any, lookup strategicpatch.LookupPatchMeta) (map[string]any, error) {
-				change(patch)
-				return right(document, patch, lookup)
-			}
-		})
-	}
+	return strategicMergeApplied.Wrapped(func(right strategicMergeRule) strategicMergeRule {
+		return func(document, patch map[string]any, lookup strategicpatch.LookupPatchMeta) (map[string]any, error) {
+			change(patch)
+			return right(document, patch, lookup)
+		}
+	})
 }
 
 var serverSideApplyFaults = []requestFaultEdit{
 	{fault.New("apply-needs-object", "Server-side apply cannot create a Service.",
 		spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) { applyCreates.In(b).Off() }},
 	{fault.New("apply-manager-optional", "A server-side apply without a fieldManager is attributed to \"unknown\".",
-		spec.APIApplyManagerRequired), func(b *requestBook) {
-		applyManagerNamed.In(b).Replace(func(o *metav1.PatchOptions, _ types.PatchType) field.ErrorList {
-			if o.FieldManager == "" {
-				o.FieldManager = "unknown"
+		spec.APIApplyManagerRequired), applyManagerNamed.Replaced(func(o *metav1.PatchOptions, _ types.PatchType) field.ErrorList {
+		if o.FieldManager == "" {
+			o.FieldManager = "unknown"
+		}
+		return nil
+	})},
+	{fault.New("apply-json-only", "Server-side apply accepts only JSON.",
+		spec.APIApplyYaml), configurationRead.Wrapped(func(right func([]byte) (map[string]any, error)) func([]byte) (map[string]any, error) {
+		return func(data []byte) (map[string]any, error) {
+			configuration, err := right(data)
+			if err == nil && !json.Valid(data) {
+				return nil, apierrors.NewBadRequest("the configuration is not JSON")
 			}
-			return nil
-		})
-	}},
-	{fault.New("apply-json-only", "Server-side apply accepts only JSON.", spec.APIApplyYaml), func(b *requestBook) {
-		configurationRead.In(b).Wrap(func(right func([]byte) (map[string]any, error)) func([]byte) (map[string]any, error) {
-			return func(data []byte) (map[string]any, error) {
-				configuration, err := right(data)
-				if err == nil && !json.Valid(data) {
-					return nil, apierrors.NewBadRequest("the configuration is not JSON")
-				}
-				return configuration, err
-			}
-		})
-	}},
+			return configuration, err
+		}
+	})},
 	{fault.New("apply-protocol-required", "Server-side apply rejects ports that do not specify a protocol.",
-		spec.APIApplyPortProtocolDefault, spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) {
-		configurationTyped.In(b).Wrap(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
-			return func(configuration *unstructured.Unstructured) error {
-				ports, _, _ := unstructured.NestedSlice(configuration.Object, "spec", "ports")
-				for _, p := range ports {
-					if port, is := p.(map[string]any); is && port["protocol"] == nil {
-						return errors.New("associative list with keys has an element that omits key field \"protocol\"")
-					}
+		spec.APIApplyPortProtocolDefault, spec.APIApplyCreates,
+		spec.APIApplyYaml), configurationTyped.Wrapped(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
+		return func(configuration *unstructured.Unstructured) error {
+			ports, _, _ := unstructured.NestedSlice(configuration.Object, "spec", "ports")
+			for _, p := range ports {
+				if port, is := p.(map[string]any); is && port["protocol"] == nil {
+					return errors.New("associative list with keys has an element that omits key field \"protocol\"")
 				}
-				return right(configuration)
 			}
-		})
-	}},
+			return right(configuration)
+		}
+	})},
 	{fault.New("apply-duplicate-last-wins", "Server-side apply accepts duplicate ports and keeps the last one.",
-		spec.APIApplyPortDuplicate), func(b *requestBook) {
-		configurationTyped.In(b).Wrap(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
-			return func(configuration *unstructured.Unstructured) error {
-				removeEarlierDuplicatePorts(configuration.Object)
-				return right(configuration)
-			}
-		})
-	}},
+		spec.APIApplyPortDuplicate), configurationTyped.Wrapped(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
+		return func(configuration *unstructured.Unstructured) error {
+			removeEarlierDuplicatePorts(configuration.Object)
+			return right(configuration)
+		}
+	})},
 	{fault.New("apply-server-error", "A server-side apply that does not match the schema returns a server error.",
-		spec.APIApplyClientError), func(b *requestBook) {
-		configurationRefused.In(b).Replace(func(message string) error { return asInternalError(errors.New(message)) })
-	}},
+		spec.APIApplyClientError), configurationRefused.Replaced(func(message string) error { return asInternalError(errors.New(message)) })},
 	{fault.New("apply-forces", "Every server-side apply is forced.",
 		spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyUpdateConflict, spec.APIApplyAtomicLists, spec.APIApplyPortKeys, spec.APIApplyConditionsKeys),
 		changeApplyRequest(func(a *application) { a.force = true })},
@@ -233,14 +214,12 @@ var serverSideApplyFaults = []requestFaultEdit{
 
 // changeApplyRequest returns an edit that modifies a server-side apply request before it is merged.
 func changeApplyRequest(change func(*application)) func(*requestBook) {
-	return func(b *requestBook) {
-		configurationApplied.In(b).Wrap(func(right applyRule) applyRule {
-			return func(a application) (runtime.Object, error) {
-				change(&a)
-				return right(a)
-			}
-		})
-	}
+	return configurationApplied.Wrapped(func(right applyRule) applyRule {
+		return func(a application) (runtime.Object, error) {
+			change(&a)
+			return right(a)
+		}
+	})
 }
 
 // removeEarlierDuplicatePorts removes each port that differs from the last port with the same number and protocol. Identical copies of that port stay.

@@ -26,17 +26,13 @@ var sliceAndQuotaFaults = []clusterFaultEdit{
 }
 
 func ignoreSliceErrorsContaining(text string) func(*clusterBook) {
-	return func(b *clusterBook) {
-		sliceValidated.In(b).Replace(func(errs field.ErrorList) field.ErrorList {
-			return slices.DeleteFunc(errs, func(e *field.Error) bool { return strings.Contains(e.Error(), text) })
-		})
-	}
+	return sliceValidated.Replaced(func(errs field.ErrorList) field.ErrorList {
+		return slices.DeleteFunc(errs, func(e *field.Error) bool { return strings.Contains(e.Error(), text) })
+	})
 }
 
 func capQuotaUsage(n int64) func(*clusterBook) {
-	return func(b *clusterBook) {
-		quotaUsage.In(b).Wrap(func(right quotaUsageRule) quotaUsageRule {
-			return func(svc *corev1.Service, name corev1.ResourceName) int64 { return min(n, right(svc, name)) }
-		})
-	}
+	return quotaUsage.Wrapped(func(right quotaUsageRule) quotaUsageRule {
+		return func(svc *corev1.Service, name corev1.ResourceName) int64 { return min(n, right(svc, name)) }
+	})
 }

@@ -37,67 +37,56 @@ var responseFaults = []requestFaultEdit{
 		}
 		return e, nil
 	})},
-	{fault.New("any-media-is-served", "A client that accepts no supported media type gets JSON.", spec.APIAcceptUnsupported), func(b *requestBook) {
-		mediaNegotiated.In(b).Wrap(func(right negotiateRule) negotiateRule {
-			return func(r *http.Request, watch bool) (encoding, error) {
-				e, err := right(r, watch)
-				if err != nil {
-					return encoding{media: mediaJSON}, nil
-				}
-				return e, nil
+	{fault.New("any-media-is-served", "A client that accepts no supported media type gets JSON.",
+		spec.APIAcceptUnsupported), mediaNegotiated.Wrapped(func(right negotiateRule) negotiateRule {
+		return func(r *http.Request, watch bool) (encoding, error) {
+			e, err := right(r, watch)
+			if err != nil {
+				return encoding{media: mediaJSON}, nil
 			}
-		})
-	}},
+			return e, nil
+		}
+	})},
 	{fault.New("method-not-found", "An unsupported HTTP method returns 404.",
 		spec.APIMethodNotAllowed), func(b *requestBook) { methodRefused.In(b).Replace(unknownPath) }},
 	{fault.New("proxy-bad-gateway", "The proxy subresource returns 502 if there are no endpoints.",
-		spec.APIProxyNoEndpoints, spec.APIProxyUnknownPort), func(b *requestBook) {
-		noEndpointAnswers.In(b).Replace(func(name string) error {
-			return apierrors.NewGenericServerResponse(http.StatusBadGateway, "get", services.groupResource(), name, "no endpoint answers", 0, false)
-		})
-	}},
+		spec.APIProxyNoEndpoints, spec.APIProxyUnknownPort), noEndpointAnswers.Replaced(func(name string) error {
+		return apierrors.NewGenericServerResponse(http.StatusBadGateway, "get", services.groupResource(), name, "no endpoint answers", 0, false)
+	})},
 	{fault.New("proxy-first-port", "The proxy subresource forwards to the first port of a Service, whichever port the URL selects.",
-		spec.ProxySubresourceForwards), func(b *requestBook) {
-		selectProxyPort.In(b).Wrap(func(right proxyPortRule) proxyPortRule {
-			return func(svc *corev1.Service, port string) *corev1.ServicePort {
-				if right(svc, port) == nil {
-					return nil
-				}
-				return &svc.Spec.Ports[0]
+		spec.ProxySubresourceForwards), selectProxyPort.Wrapped(func(right proxyPortRule) proxyPortRule {
+		return func(svc *corev1.Service, port string) *corev1.ServicePort {
+			if right(svc, port) == nil {
+				return nil
 			}
-		})
-	}},
+			return &svc.Spec.Ports[0]
+		}
+	})},
 	{fault.New("proxy-drops-query", "The proxy subresource does not forward the query of a request.",
-		spec.ProxySubresourceForwards), func(b *requestBook) {
-		proxyRequestURI.In(b).Replace(func(rq *request) string { return "/" + rq.rest })
-	}},
-	{fault.New("warning-code", "Warnings have code 199.", spec.APIWarningForm), func(b *requestBook) {
-		warningWritten.In(b).Wrap(func(right func(string) (string, error)) func(string) (string, error) {
-			return func(text string) (string, error) {
-				header, err := right(text)
-				if err != nil {
-					return "", err
-				}
-				return "199" + header[3:], nil
+		spec.ProxySubresourceForwards), proxyRequestURI.Replaced(func(rq *request) string { return "/" + rq.rest })},
+	{fault.New("warning-code", "Warnings have code 199.",
+		spec.APIWarningForm), warningWritten.Wrapped(func(right func(string) (string, error)) func(string) (string, error) {
+		return func(text string) (string, error) {
+			header, err := right(text)
+			if err != nil {
+				return "", err
 			}
-		})
-	}},
-	{fault.New("warning-always", "Every create and update warns that externalName is ignored, even if it is unset.", spec.APIWarningForm), func(b *requestBook) {
-		warned.In(b).Wrap(func(right warningRule) warningRule {
-			return func(s *Server, svc *corev1.Service, subresource string) []string {
-				return append(right(s, svc, subresource), "spec.externalName is ignored")
-			}
-		})
-	}},
-	{fault.New("managed-fields-hidden", "metadata.managedFields is not returned.", spec.APIApplyManagedFields), func(b *requestBook) {
-		serviceSeen.In(b).Wrap(func(right viewRule) viewRule {
-			return func(s *Server, svc *corev1.Service) *corev1.Service {
-				seen := right(s, svc).DeepCopy()
-				seen.ManagedFields = nil
-				return seen
-			}
-		})
-	}},
+			return "199" + header[3:], nil
+		}
+	})},
+	{fault.New("warning-always", "Every create and update warns that externalName is ignored, even if it is unset.",
+		spec.APIWarningForm), warned.Wrapped(func(right warningRule) warningRule {
+		return func(s *Server, svc *corev1.Service, subresource string) []string {
+			return append(right(s, svc, subresource), "spec.externalName is ignored")
+		}
+	})},
+	{fault.New("managed-fields-hidden", "metadata.managedFields is not returned.", spec.APIApplyManagedFields), serviceSeen.Wrapped(func(right viewRule) viewRule {
+		return func(s *Server, svc *corev1.Service) *corev1.Service {
+			seen := right(s, svc).DeepCopy()
+			seen.ManagedFields = nil
+			return seen
+		}
+	})},
 	{fault.New("discovery-without-status", "Discovery does not list the status subresource.",
 		spec.APIDiscoverySubresources), changeDiscovery(func(list []metav1.APIResource) []metav1.APIResource {
 		return slices.DeleteFunc(list, func(r metav1.APIResource) bool { return r.Name == services.name+"/status" })
@@ -115,81 +104,70 @@ var responseFaults = []requestFaultEdit{
 }
 
 func changeEncoding(change func(r *http.Request, e encoding) (encoding, error)) func(*requestBook) {
-	return func(b *requestBook) {
-		mediaNegotiated.In(b).Wrap(func(right negotiateRule) negotiateRule {
-			return func(r *http.Request, watch bool) (encoding, error) {
-				e, err := right(r, watch)
-				if err != nil {
-					return e, err
-				}
-				return change(r, e)
+	return mediaNegotiated.Wrapped(func(right negotiateRule) negotiateRule {
+		return func(r *http.Request, watch bool) (encoding, error) {
+			e, err := right(r, watch)
+			if err != nil {
+				return e, err
 			}
-		})
-	}
+			return change(r, e)
+		}
+	})
 }
 
 func changeDiscovery(change func([]metav1.APIResource) []metav1.APIResource) func(*requestBook) {
-	return func(b *requestBook) {
-		discovered.In(b).Wrap(func(right discoveryRule) discoveryRule {
-			return func(res *resource) []metav1.APIResource { return change(right(res)) }
-		})
-	}
+	return discovered.Wrapped(func(right discoveryRule) discoveryRule {
+		return func(res *resource) []metav1.APIResource { return change(right(res)) }
+	})
 }
 
 var requestBodyFaults = []requestFaultEdit{
-	{fault.New("any-media-is-read", "The Content-Type of a request is ignored.", spec.APIContentUnsupported), func(b *requestBook) {
-		mediaRead.In(b).Wrap(func(right func(string, []string) (string, error)) func(string, []string) (string, error) {
-			return func(media string, accepted []string) (string, error) {
-				read, err := right(media, accepted)
-				if err != nil {
-					return accepted[0], nil
-				}
-				return read, nil
+	{fault.New("any-media-is-read", "The Content-Type of a request is ignored.",
+		spec.APIContentUnsupported), mediaRead.Wrapped(func(right func(string, []string) (string, error)) func(string, []string) (string, error) {
+		return func(media string, accepted []string) (string, error) {
+			read, err := right(media, accepted)
+			if err != nil {
+				return accepted[0], nil
 			}
-		})
-	}},
-	{fault.New("malformed-body-500", "A request body that is not a Service returns 500.", spec.APIMalformedBody), func(b *requestBook) {
-		bodyRefused.In(b).Replace(func(message string) error { return apierrors.NewInternalError(errors.New(message)) })
-	}},
+			return read, nil
+		}
+	})},
+	{fault.New("malformed-body-500", "A request body that is not a Service returns 500.",
+		spec.APIMalformedBody), bodyRefused.Replaced(func(message string) error { return apierrors.NewInternalError(errors.New(message)) })},
 	{fault.New("type-meta-unchecked", "apiVersion and kind are stored without validation.",
-		spec.APIVersionReturned, spec.APIVersionUnrecognized, spec.APIKindInferred, spec.APIKindMatchesEndpoint, spec.APIKindImmutable), func(b *requestBook) {
-		objectRead.In(b).Replace(func(s *Server, res *resource, _ runtime.Decoder, data []byte) (object, error) {
-			obj := res.newObject()
-			if err := yaml.Unmarshal(data, obj); err != nil {
-				return nil, apierrors.NewBadRequest(err.Error())
+		spec.APIVersionReturned, spec.APIVersionUnrecognized, spec.APIKindInferred, spec.APIKindMatchesEndpoint,
+		spec.APIKindImmutable), objectRead.Replaced(func(s *Server, res *resource, _ runtime.Decoder, data []byte) (object, error) {
+		obj := res.newObject()
+		if err := yaml.Unmarshal(data, obj); err != nil {
+			return nil, apierrors.NewBadRequest(err.Error())
+		}
+		res.strategy.defaults(s, obj)
+		return obj, nil
+	})},
+	{fault.New("unknown-fields-stored", "Unknown fields are kept in an annotation.",
+		spec.APIUnknownFieldDropped), objectRead.Wrapped(func(right decodeRule) decodeRule {
+		return func(s *Server, res *resource, decoder runtime.Decoder, data []byte) (object, error) {
+			obj, err := right(s, res, decoder, data)
+			if obj != nil {
+				annotateUnknownFields(obj, data)
 			}
-			res.strategy.defaults(s, obj)
-			return obj, nil
-		})
-	}},
-	{fault.New("unknown-fields-stored", "Unknown fields are kept in an annotation.", spec.APIUnknownFieldDropped), func(b *requestBook) {
-		objectRead.In(b).Wrap(func(right decodeRule) decodeRule {
-			return func(s *Server, res *resource, decoder runtime.Decoder, data []byte) (object, error) {
-				obj, err := right(s, res, decoder, data)
-				if obj != nil {
-					annotateUnknownFields(obj, data)
-				}
-				return obj, err
+			return obj, err
+		}
+	})},
+	{fault.New("url-name-wins", "The name in the URL overrides the name in the request body.",
+		spec.APINameMatchesUrl), nameOfURL.Wrapped(func(right urlMatchRule) urlMatchRule {
+		return func(rq *request, obj object) error {
+			if obj.GetName() != "" {
+				obj.SetName(rq.name)
 			}
-		})
-	}},
-	{fault.New("url-name-wins", "The name in the URL overrides the name in the request body.", spec.APINameMatchesUrl), func(b *requestBook) {
-		nameOfURL.In(b).Wrap(func(right urlMatchRule) urlMatchRule {
-			return func(rq *request, obj object) error {
-				if obj.GetName() != "" {
-					obj.SetName(rq.name)
-				}
-				return right(rq, obj)
-			}
-		})
-	}},
+			return right(rq, obj)
+		}
+	})},
 	{fault.New("url-namespace-wins", "The namespace in the URL overrides the namespace in the request body.",
-		spec.APINameMatchesUrl), func(b *requestBook) {
-		namespaceOfURL.In(b).Replace(func(rq *request, obj object) error {
-			obj.SetNamespace(rq.namespace)
-			return nil
-		})
-	}},
+		spec.APINameMatchesUrl), namespaceOfURL.Replaced(func(rq *request, obj object) error {
+		obj.SetNamespace(rq.namespace)
+		return nil
+	})},
 }
 
 // annotateUnknownFields records the unknown fields of a request body in an annotation on the decoded object.
@@ -227,7 +205,6 @@ var queryParameterFaults = []requestFaultEdit{
 	}},
 	{fault.New("warn-ignores", "fieldValidation Warn is treated as Ignore.",
 		spec.APIFieldValidationWarn, spec.APIWarningForm), func(b *requestBook) { unknownWarnedOf.In(b).Off() }},
-	{fault.New("ignore-warns", "fieldValidation Ignore is treated as Warn.", spec.APIFieldValidationIgnore), func(b *requestBook) {
-		unknownWarnedOf.In(b).Replace(func(validation string) bool { return validation != metav1.FieldValidationStrict })
-	}},
+	{fault.New("ignore-warns", "fieldValidation Ignore is treated as Warn.",
+		spec.APIFieldValidationIgnore), unknownWarnedOf.Replaced(func(validation string) bool { return validation != metav1.FieldValidationStrict })},
 }

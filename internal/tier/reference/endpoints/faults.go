@@ -21,12 +21,11 @@ type faultEdit fault.Edit[book]
 var allFaults = slices.Concat(selectorFaults, mirrorFaults, sliceFaults, conditionFaults, hintFaults, objectChangeFaults)
 
 var selectorFaults = []faultEdit{
-	{fault.New("selector-keys-only", "Selectors match label keys and ignore their values.", spec.ProxySelectorAllLabels), func(b *book) {
-		labelMatches.In(b).Replace(func(labels map[string]string, key, _ string) bool {
-			_, ok := labels[key]
-			return ok
-		})
-	}},
+	{fault.New("selector-keys-only", "Selectors match label keys and ignore their values.",
+		spec.ProxySelectorAllLabels), labelMatches.Replaced(func(labels map[string]string, key, _ string) bool {
+		_, ok := labels[key]
+		return ok
+	})},
 	{fault.New("selector-any-label", "A Pod is selected if it matches any one label in the selector.", spec.ProxySelectorAllLabels), func(b *book) {
 		allLabelsMatch.In(b).Replace(func(b *book, selector, labels map[string]string) bool {
 			for key, value := range selector {
@@ -38,27 +37,22 @@ var selectorFaults = []faultEdit{
 		})
 	}},
 	{fault.New("selector-sticky", "A Pod remains an endpoint after its labels stop matching the selector.",
-		spec.ProxySelectorAllLabels, spec.ProxySelectorAdded), func(b *book) {
-		isPodSelected.In(b).Wrap(func(right podSelectionRule) podSelectionRule {
-			return func(t *reconciler, pod *corev1.Pod) bool { return right(t, pod) || t.hasEndpointFor(pod) }
-		})
-	}},
-	{fault.New("selectorless-selects", "A Service without a selector selects every Pod.", spec.ProxySelectorlessUntouched), func(b *book) {
-		hasSelector.In(b).Replace(func(*corev1.Service) bool { return true })
-	}},
+		spec.ProxySelectorAllLabels, spec.ProxySelectorAdded), isPodSelected.Wrapped(func(right podSelectionRule) podSelectionRule {
+		return func(t *reconciler, pod *corev1.Pod) bool { return right(t, pod) || t.hasEndpointFor(pod) }
+	})},
+	{fault.New("selectorless-selects", "A Service without a selector selects every Pod.",
+		spec.ProxySelectorlessUntouched), hasSelector.Replaced(func(*corev1.Service) bool { return true })},
 	{fault.New("selectorless-emptied", "Manually managed EndpointSlices of a Service without a selector are deleted.",
-		spec.ProxySelectorlessUntouched), func(b *book) {
-		reconcileWithoutSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
-			return func(t *reconciler, c *Changes) {
-				right(t, c)
-				for _, slice := range t.Existing {
-					if !Generated(slice) {
-						c.Delete = append(c.Delete, slice)
-					}
+		spec.ProxySelectorlessUntouched), reconcileWithoutSelector.Wrapped(func(right reconcileRule) reconcileRule {
+		return func(t *reconciler, c *Changes) {
+			right(t, c)
+			for _, slice := range t.Existing {
+				if !Generated(slice) {
+					c.Delete = append(c.Delete, slice)
 				}
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("external-name-selects", "A Service of type ExternalName gets EndpointSlices for its selector.",
 		spec.ProxyExternalNameNoEndpoints), func(b *book) { isExternalName.In(b).Off() }},
 }
@@ -74,30 +68,27 @@ var mirrorFaults = []faultEdit{
 	{fault.New("mirror-skip-ignored", "The endpointslice.kubernetes.io/skip-mirror label is ignored.",
 		spec.ProxySelectorlessEndpointsMirrored), func(b *book) { hasSkipMirrorLabel.In(b).Off() }},
 	{fault.New("mirror-after-selector-missing", "Manually managed Endpoints are not mirrored if the Service previously had a selector.",
-		spec.ProxySelectorlessEndpointsMirrored, spec.ProxySelectorlessUntouched), func(b *book) {
-		mirroredEndpointGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
-			return func(t *reconciler) []*endpointGroup {
-				if len(t.generatedSlices) > 0 {
-					return nil
-				}
+		spec.ProxySelectorlessEndpointsMirrored,
+		spec.ProxySelectorlessUntouched), mirroredEndpointGroups.Wrapped(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+		return func(t *reconciler) []*endpointGroup {
+			if len(t.generatedSlices) > 0 {
+				return nil
+			}
+			return right(t)
+		}
+	})},
+	{fault.New("mirror-stale", "A mirrored EndpointSlice is not updated when its Endpoints object changes.",
+		spec.ProxySelectorlessEndpointsMirrored), mirroredEndpointGroups.Wrapped(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+		return func(t *reconciler) (groups []*endpointGroup) {
+			for _, slice := range t.mirroredSlices {
+				groups = append(groups, &endpointGroup{addressType: slice.AddressType, ports: slice.Ports, endpoints: slice.Endpoints, capacity: maxMirroredEndpoints})
+			}
+			if len(groups) == 0 {
 				return right(t)
 			}
-		})
-	}},
-	{fault.New("mirror-stale", "A mirrored EndpointSlice is not updated when its Endpoints object changes.",
-		spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
-		mirroredEndpointGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
-			return func(t *reconciler) (groups []*endpointGroup) {
-				for _, slice := range t.mirroredSlices {
-					groups = append(groups, &endpointGroup{addressType: slice.AddressType, ports: slice.Ports, endpoints: slice.Endpoints, capacity: maxMirroredEndpoints})
-				}
-				if len(groups) == 0 {
-					return right(t)
-				}
-				return groups
-			}
-		})
-	}},
+			return groups
+		}
+	})},
 	{fault.New("mirror-unlimited", "Mirroring does not limit the number of addresses.", spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
 		mirroredAddressLimit.In(b).Replace(func(s *corev1.EndpointSubset) int { return len(s.Addresses) + len(s.NotReadyAddresses) })
 	}},
@@ -153,32 +144,28 @@ var sliceFaults = []faultEdit{
 	}},
 	{fault.New("slice-app-protocol-dropped", "appProtocol is not copied to controller-managed EndpointSlices.",
 		spec.ProxySliceAppProtocol), func(b *book) { portFieldRules.Find(b, copyAppProtocol).Off() }},
-	{fault.New("slice-target-port-of-first", "A named targetPort is resolved against the first Pod only.", spec.ProxyTargetPortName), func(b *book) {
-		resolveNamedTargetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
-			return func(t *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return right(t, p, t.Pods[0]) }
-		})
-	}},
+	{fault.New("slice-target-port-of-first", "A named targetPort is resolved against the first Pod only.",
+		spec.ProxyTargetPortName), resolveNamedTargetPort.Wrapped(func(right targetPortRule) targetPortRule {
+		return func(t *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return right(t, p, t.Pods[0]) }
+	})},
 	{fault.New("named-target-never-found", "A named targetPort is never resolved, so Pods appear in EndpointSlices without the port.",
 		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) { resolveNamedTargetPort.In(b).Off() }},
 	{fault.New("named-target-of-first-container", "A named targetPort resolves to the first container port with that name, regardless of protocol.",
-		spec.ProxyTargetPortName), func(b *book) {
-		resolveNamedTargetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
-			return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
-				for _, c := range pod.Spec.Containers {
-					if slices.ContainsFunc(c.Ports, func(port corev1.ContainerPort) bool { return port.Name == p.TargetPort.StrVal }) {
-						alone := pod.DeepCopy()
-						alone.Spec.Containers, alone.Spec.InitContainers = []corev1.Container{c}, nil
-						return right(t, p, alone)
-					}
+		spec.ProxyTargetPortName), resolveNamedTargetPort.Wrapped(func(right targetPortRule) targetPortRule {
+		return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
+			for _, c := range pod.Spec.Containers {
+				if slices.ContainsFunc(c.Ports, func(port corev1.ContainerPort) bool { return port.Name == p.TargetPort.StrVal }) {
+					alone := pod.DeepCopy()
+					alone.Spec.Containers, alone.Spec.InitContainers = []corev1.Container{c}, nil
+					return right(t, p, alone)
 				}
-				return right(t, p, pod)
 			}
-		})
-	}},
+			return right(t, p, pod)
+		}
+	})},
 	{fault.New("slice-target-port-unread", "A named targetPort resolves to the Service port number.",
-		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) {
-		resolveNamedTargetPort.In(b).Replace(func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })
-	}},
+		spec.ProxyTargetPortName,
+		spec.ProxySlicePortNames), resolveNamedTargetPort.Replaced(func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })},
 }
 
 func isOwnedBy(slice *discoveryv1.EndpointSlice, svc *corev1.Service) bool {
@@ -201,16 +188,13 @@ var conditionFaults = []faultEdit{
 	{fault.New("slice-unready-removed", "Unready Pods are removed from EndpointSlices.",
 		spec.ProxySliceConditions), omitPodEndpointsIf(func(pod *corev1.Pod) bool { return !isReady(pod) })},
 	{fault.New("slice-terminating-ready", "A terminating Pod's endpoint stays ready while its readiness probe succeeds.",
-		spec.ProxySliceConditions), func(b *book) {
-		conditionRules.Find(b, setReadyCondition).Replace(func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
-			c.Ready = new(isReady(pod))
-		})
-	}},
-	{fault.New("slice-terminating-unsaid", "The terminating condition is never true.", spec.ProxySliceConditions), func(b *book) {
-		conditionRules.Find(b, setTerminatingCondition).Replace(func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
-			c.Terminating = new(false)
-		})
-	}},
+		spec.ProxySliceConditions), conditionRules.Replaced(setReadyCondition, func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
+		c.Ready = new(isReady(pod))
+	})},
+	{fault.New("slice-terminating-unsaid", "The terminating condition is never true.",
+		spec.ProxySliceConditions), conditionRules.Replaced(setTerminatingCondition, func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
+		c.Terminating = new(false)
+	})},
 	{fault.New("slice-not-ready-unpublished", "The EndpointSlice controller ignores publishNotReadyAddresses.",
 		spec.ProxyPublishNotReadySlices, spec.ProxyPublishNotReadyTraffic), func(b *book) { conditionRules.Find(b, applyPublishNotReady).Off() }},
 	{fault.New("slice-serving-is-ready", "The serving condition always equals the ready condition.", spec.ProxySliceConditions), func(b *book) {
@@ -223,11 +207,9 @@ var conditionFaults = []faultEdit{
 }
 
 func omitPodEndpointsIf(matches func(*corev1.Pod) bool) func(*book) {
-	return func(b *book) {
-		canPodBeEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
-			return func(svc *corev1.Service, pod *corev1.Pod) bool { return right(svc, pod) && !matches(pod) }
-		})
-	}
+	return canPodBeEndpoint.Wrapped(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
+		return func(svc *corev1.Service, pod *corev1.Pod) bool { return right(svc, pod) && !matches(pod) }
+	})
 }
 
 var hintFaults = []faultEdit{
@@ -249,15 +231,11 @@ var hintFaults = []faultEdit{
 		})
 	}},
 	{fault.New("hints-field-first", "trafficDistribution produces hints even if the topology-mode annotation is set.",
-		spec.ProxyTopologyModeFirst), func(b *book) {
-		isTopologyModeAuto.In(b).Wrap(func(right servicePredicate) servicePredicate {
-			return func(svc *corev1.Service) bool { return right(svc) && svc.Spec.TrafficDistribution == nil }
-		})
-	}},
+		spec.ProxyTopologyModeFirst), isTopologyModeAuto.Wrapped(func(right servicePredicate) servicePredicate {
+		return func(svc *corev1.Service) bool { return right(svc) && svc.Spec.TrafficDistribution == nil }
+	})},
 	{fault.New("hints-auto-missing", "Setting the topology-mode annotation to Auto produces no hints.",
 		spec.ProxyTopologyModeAuto), func(b *book) { setAutoModeHints.In(b).Off() }},
 	{fault.New("hints-auto-overloaded", "Setting the topology-mode annotation to Auto produces hints even if a zone has too few endpoints.",
-		spec.ProxyTopologyModeAuto), func(b *book) {
-		hasEnoughEndpointsForHints.In(b).Replace(func(_, _, _ int) bool { return true })
-	}},
+		spec.ProxyTopologyModeAuto), hasEnoughEndpointsForHints.Replaced(func(_, _, _ int) bool { return true })},
 }

@@ -21,17 +21,13 @@ var objectChangeFaults = []faultEdit{
 	{fault.New("ended-pod-endpoint", "A Failed or Succeeded Pod remains an endpoint, with readiness taken from its Ready condition.",
 		spec.ProxyEndedPodNoEndpoint), func(b *book) { canPodBeEndpoint.In(b).Replace(func(*corev1.Service, *corev1.Pod) bool { return true }) }},
 	{fault.New("ended-pod-published", "A Failed or Succeeded Pod remains an endpoint if publishNotReadyAddresses is set.",
-		spec.ProxyEndedPodNoEndpoint), func(b *book) {
-		canPodBeEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
-			return func(svc *corev1.Service, pod *corev1.Pod) bool {
-				return right(svc, pod) || svc.Spec.PublishNotReadyAddresses
-			}
-		})
-	}},
+		spec.ProxyEndedPodNoEndpoint), canPodBeEndpoint.Wrapped(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
+		return func(svc *corev1.Service, pod *corev1.Pod) bool {
+			return right(svc, pod) || svc.Spec.PublishNotReadyAddresses
+		}
+	})},
 	{fault.New("no-slice-without-pods", "A Service whose selector matches no Pods has no EndpointSlice.",
-		spec.ProxySliceWithoutPods), func(b *book) {
-		needsPlaceholderSlice.In(b).Replace(func(t *reconciler) bool { return len(t.Pods) > 0 })
-	}},
+		spec.ProxySliceWithoutPods), needsPlaceholderSlice.Replaced(func(t *reconciler) bool { return len(t.Pods) > 0 })},
 	{fault.New("addressless-pod-blocks", "A Service's endpoints are not updated while one of its Pods has no IP address.",
 		spec.ProxyOddPodHarmless), skipReconcileIf(func(t *reconciler) bool {
 		return slices.ContainsFunc(t.Pods, func(pod *corev1.Pod) bool { return len(podAddresses(pod)) == 0 })
@@ -53,14 +49,12 @@ var objectChangeFaults = []faultEdit{
 		})
 	}},
 	{fault.New("selector-keeps-mirrored", "Mirrored EndpointSlices remain after a selector is added to their Service.",
-		spec.ProxySelectorAdded), func(b *book) {
-		reconcileWithSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
-			return func(t *reconciler, c *Changes) {
-				right(t, c)
-				c.Delete = slices.DeleteFunc(c.Delete, func(slice *discoveryv1.EndpointSlice) bool { return slices.Contains(t.mirroredSlices, slice) })
-			}
-		})
-	}},
+		spec.ProxySelectorAdded), reconcileWithSelector.Wrapped(func(right reconcileRule) reconcileRule {
+		return func(t *reconciler, c *Changes) {
+			right(t, c)
+			c.Delete = slices.DeleteFunc(c.Delete, func(slice *discoveryv1.EndpointSlice) bool { return slices.Contains(t.mirroredSlices, slice) })
+		}
+	})},
 	{fault.New("mirror-not-ready-ready", "The notReadyAddresses of an Endpoints object are mirrored as ready.",
 		spec.ProxySelectorlessEndpointsMirrored), changeMirroredEndpoints(func(_ *reconciler, groups []*endpointGroup) []*endpointGroup {
 		for _, g := range groups {
@@ -90,37 +84,34 @@ var objectChangeFaults = []faultEdit{
 		return groups
 	})},
 	{fault.New("target-port-name-lent", "A Pod that lacks a named port is given the port number from another Pod.",
-		spec.ProxyTargetPortNameLacking), func(b *book) {
-		resolveNamedTargetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
-			return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
-				number := right(t, p, pod)
-				for i := 0; number == 0 && i < len(t.Pods); i++ {
-					number = right(t, p, t.Pods[i])
-				}
-				return number
+		spec.ProxyTargetPortNameLacking), resolveNamedTargetPort.Wrapped(func(right targetPortRule) targetPortRule {
+		return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
+			number := right(t, p, pod)
+			for i := 0; number == 0 && i < len(t.Pods); i++ {
+				number = right(t, p, t.Pods[i])
 			}
-		})
-	}},
-	{fault.New("endpoints-object-lags", "An Endpoints object is not updated when a Pod becomes ready again.", spec.ProxyEndpointsSettle), func(b *book) {
-		reconcileWithSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
-			return func(t *reconciler, c *Changes) {
-				right(t, c)
-				if c.Endpoints == nil || t.Endpoints == nil || t.Service.Spec.PublishNotReadyAddresses {
-					return
-				}
-				for i := range c.Endpoints.Subsets {
-					subset := &c.Endpoints.Subsets[i]
-					subset.Addresses = slices.DeleteFunc(slices.Clone(subset.Addresses), func(a corev1.EndpointAddress) bool {
-						lags := isListedAsNotReady(t.Endpoints, a.IP)
-						if lags {
-							subset.NotReadyAddresses = append(subset.NotReadyAddresses, a)
-						}
-						return lags
-					})
-				}
+			return number
+		}
+	})},
+	{fault.New("endpoints-object-lags", "An Endpoints object is not updated when a Pod becomes ready again.",
+		spec.ProxyEndpointsSettle), reconcileWithSelector.Wrapped(func(right reconcileRule) reconcileRule {
+		return func(t *reconciler, c *Changes) {
+			right(t, c)
+			if c.Endpoints == nil || t.Endpoints == nil || t.Service.Spec.PublishNotReadyAddresses {
+				return
 			}
-		})
-	}},
+			for i := range c.Endpoints.Subsets {
+				subset := &c.Endpoints.Subsets[i]
+				subset.Addresses = slices.DeleteFunc(slices.Clone(subset.Addresses), func(a corev1.EndpointAddress) bool {
+					lags := isListedAsNotReady(t.Endpoints, a.IP)
+					if lags {
+						subset.NotReadyAddresses = append(subset.NotReadyAddresses, a)
+					}
+					return lags
+				})
+			}
+		}
+	})},
 	{fault.New("quick-readiness-lost", "If a Pod's readiness flaps several times within a second, its endpoint stays unready until the next transition.",
 		spec.ProxyEndpointsSettle), func(b *book) {
 		type history struct {
@@ -171,20 +162,19 @@ var objectChangeFaults = []faultEdit{
 		})
 	}},
 	{fault.New("slice-zone-of-first", "An endpoint keeps the zone that its Node had when the Pod became an endpoint.",
-		spec.ProxySliceZoneFollowed, spec.ProxySliceZoneResynced), func(b *book) {
-		endpointZone.In(b).Wrap(func(right func(*reconciler, *corev1.Pod) string) func(*reconciler, *corev1.Pod) string {
-			return func(t *reconciler, pod *corev1.Pod) string {
-				for _, slice := range t.Existing {
-					for _, e := range slice.Endpoints {
-						if e.TargetRef != nil && e.TargetRef.UID == pod.UID {
-							return ptr.Deref(e.Zone, "")
-						}
+		spec.ProxySliceZoneFollowed,
+		spec.ProxySliceZoneResynced), endpointZone.Wrapped(func(right func(*reconciler, *corev1.Pod) string) func(*reconciler, *corev1.Pod) string {
+		return func(t *reconciler, pod *corev1.Pod) string {
+			for _, slice := range t.Existing {
+				for _, e := range slice.Endpoints {
+					if e.TargetRef != nil && e.TargetRef.UID == pod.UID {
+						return ptr.Deref(e.Zone, "")
 					}
 				}
-				return right(t, pod)
 			}
-		})
-	}},
+			return right(t, pod)
+		}
+	})},
 	{fault.NewSlow("endpoints-truncated-silently", "An Endpoints object with more than 1000 addresses is truncated without being annotated.",
 		spec.ProxyEndpointsObjectTruncated), func(b *book) { setOverCapacityAnnotation.In(b).Off() }},
 }
@@ -193,23 +183,19 @@ var objectChangeFaults = []faultEdit{
 const readinessFlapThreshold = 4
 
 func skipReconcileIf(blocked func(*reconciler) bool) func(*book) {
-	return func(b *book) {
-		reconcileWithSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
-			return func(t *reconciler, c *Changes) {
-				if !blocked(t) {
-					right(t, c)
-				}
+	return reconcileWithSelector.Wrapped(func(right reconcileRule) reconcileRule {
+		return func(t *reconciler, c *Changes) {
+			if !blocked(t) {
+				right(t, c)
 			}
-		})
-	}
+		}
+	})
 }
 
 func changeMirroredEndpoints(change func(*reconciler, []*endpointGroup) []*endpointGroup) func(*book) {
-	return func(b *book) {
-		mirroredEndpointGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
-			return func(t *reconciler) []*endpointGroup { return change(t, right(t)) }
-		})
-	}
+	return mirroredEndpointGroups.Wrapped(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+		return func(t *reconciler) []*endpointGroup { return change(t, right(t)) }
+	})
 }
 
 func resourceVersionNumber(o metav1.Object) (n uint64) {

@@ -12,12 +12,10 @@ import (
 
 // editsByDeclaredBehavior maps each non-default behavior that an implementation may declare, such as "unused-port: drop", to the rule change for it.
 var editsByDeclaredBehavior = map[spec.Declarable]map[string]func(*book){
-	spec.AffinityScope:   {"service": shareAffinityAcrossPorts},
-	spec.AffinityTimer:   {"fixed": func(b *book) { renewSession.In(b).Off() }},
-	spec.AffinityTimeout: {"fixed": changeAffinityTimeout(func(time.Duration) time.Duration { return defaultAffinityTimeout })},
-	spec.NodelessEndpoints: {"local": func(b *book) {
-		isEndpointOnNode.In(b).Replace(func(n *Node, e *Endpoint) bool { return e.Node == n.Name || e.Node == "" })
-	}},
+	spec.AffinityScope:                 {"service": shareAffinityAcrossPorts},
+	spec.AffinityTimer:                 {"fixed": func(b *book) { renewSession.In(b).Off() }},
+	spec.AffinityTimeout:               {"fixed": changeAffinityTimeout(func(time.Duration) time.Duration { return defaultAffinityTimeout })},
+	spec.NodelessEndpoints:             {"local": isEndpointOnNode.Replaced(func(n *Node, e *Endpoint) bool { return e.Node == n.Name || e.Node == "" })},
 	spec.ProxyHealth:                   {"none": func(b *book) { servesHealthPort.In(b).Off() }},
 	spec.NoEndpoints:                   {"drop": dropTrafficWithoutEndpoints},
 	spec.InternalLocalWithoutEndpoints: {"reject": rejectWithoutLocalEndpoints(true)},
@@ -26,9 +24,7 @@ var editsByDeclaredBehavior = map[spec.Declarable]map[string]func(*book){
 	spec.NodePortLoopback: {"not-served": changeNodePortAddresses(func(n *Node, a netip.Addr, served bool) bool {
 		return served && (!a.IsLoopback() || n.explicitlyListsLoopback(a))
 	})},
-	spec.Hairpin: {"cluster-ip": func(b *book) {
-		supportsHairpin.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
-	}},
+	spec.Hairpin: {"cluster-ip": supportsHairpin.Replaced(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })},
 }
 
 const defaultAffinityTimeout = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
@@ -61,16 +57,14 @@ func dropTrafficWithoutEndpoints(b *book) {
 // rejectWithoutLocalEndpoints makes a node without local endpoints reject traffic instead of dropping it. It affects
 // internalTrafficPolicy Local if internal is true, and otherwise externalTrafficPolicy Local.
 func rejectWithoutLocalEndpoints(internal bool) func(*book) {
-	return func(b *book) {
-		handleNoLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
-				if (c.dest.kind == ClusterIP) == internal {
-					return nil, Refuse
-				}
-				return right(c, elsewhere)
+	return handleNoLocalEndpoints.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
+			if (c.dest.kind == ClusterIP) == internal {
+				return nil, Refuse
 			}
-		})
-	}
+			return right(c, elsewhere)
+		}
+	})
 }
 
 func setUnusedPortAction(answer Answer) func(*book) {

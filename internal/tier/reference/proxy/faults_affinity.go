@@ -95,20 +95,19 @@ var affinityFaults = []faultEdit{
 	// Faults in how long a session lasts.
 	{fault.New("affinity-timeout-of-16-bits", "timeoutSeconds is stored in 16 bits, so 65536 turns session affinity off.",
 		spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return cmp.Or(right%(1<<16*time.Second), -1) })},
-	{fault.New("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.", spec.ProxyAffinityBackendLost, spec.ProxyInternalLocalNodeEndpoints), func(b *book) {
-		findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
-			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
-				if e := right(sp, eligible, was); e != nil {
-					return e
-				}
-				all := sp.endpoints(was.Addr().Is6())
-				if i := indexOfEndpoint(all, was); i >= 0 {
-					return all[i]
-				}
-				return &Endpoint{Address: was}
+	{fault.New("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.",
+		spec.ProxyAffinityBackendLost, spec.ProxyInternalLocalNodeEndpoints), findSessionEndpoint.Wrapped(func(right sessionEndpointRule) sessionEndpointRule {
+		return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
+			if e := right(sp, eligible, was); e != nil {
+				return e
 			}
-		})
-	}},
+			all := sp.endpoints(was.Addr().Is6())
+			if i := indexOfEndpoint(all, was); i >= 0 {
+				return all[i]
+			}
+			return &Endpoint{Address: was}
+		}
+	})},
 	{fault.New("affinity-not-refreshed", "New connections do not reset the session affinity timer, although they are declared to.",
 		spec.ProxyAffinityTimerDeclared), func(b *book) { renewSession.In(b).Off() }},
 	{fault.New("affinity-never-expires", "Session affinity never expires.",
@@ -129,41 +128,33 @@ var affinityFaults = []faultEdit{
 }
 
 func disableAffinityIf(matches func(*destination) bool) func(*book) {
-	return func(b *book) {
-		affinityEnabled.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {
-			return func(d *destination) bool { return right(d) && !matches(d) }
-		})
-	}
+	return affinityEnabled.Wrapped(func(right func(*destination) bool) func(*destination) bool {
+		return func(d *destination) bool { return right(d) && !matches(d) }
+	})
 }
 
 // keepStaleSessionIf returns an edit that keeps clients on matching endpoints that are no longer eligible.
 func keepStaleSessionIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
-	return func(b *book) {
-		findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
-			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
-				others := filterEndpoints(sp.endpoints(was.Addr().Is6()), func(e *Endpoint) bool { return kept(&sp.service.Spec, e) })
-				return right(sp, slices.Concat(eligible, others), was)
-			}
-		})
-	}
+	return findSessionEndpoint.Wrapped(func(right sessionEndpointRule) sessionEndpointRule {
+		return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
+			others := filterEndpoints(sp.endpoints(was.Addr().Is6()), func(e *Endpoint) bool { return kept(&sp.service.Spec, e) })
+			return right(sp, slices.Concat(eligible, others), was)
+		}
+	})
 }
 
 func changeSessionKey(change func(sp *servicePort, k *affinityKey)) func(*book) {
-	return func(b *book) {
-		sessionKey.In(b).Wrap(func(right affinityKeyRule) affinityKeyRule {
-			return func(sp *servicePort, client netip.Addr) affinityKey {
-				k := right(sp, client)
-				change(sp, &k)
-				return k
-			}
-		})
-	}
+	return sessionKey.Wrapped(func(right affinityKeyRule) affinityKeyRule {
+		return func(sp *servicePort, client netip.Addr) affinityKey {
+			k := right(sp, client)
+			change(sp, &k)
+			return k
+		}
+	})
 }
 
 func changeAffinityTimeout(change func(right time.Duration) time.Duration) func(*book) {
-	return func(b *book) {
-		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
-			return func(s *corev1.ServiceSpec) time.Duration { return change(right(s)) }
-		})
-	}
+	return affinityTimeout.Wrapped(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
+		return func(s *corev1.ServiceSpec) time.Duration { return change(right(s)) }
+	})
 }

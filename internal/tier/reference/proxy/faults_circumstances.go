@@ -83,22 +83,18 @@ func hasAtLeastFourLocalEndpoints(c *connection) bool {
 }
 
 func ignoreLocalPolicyIf(policy rulebook.Handle[book, connectionPredicate], when connectionPredicate) func(*book) {
-	return func(b *book) {
-		policy.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) && !when(c) }
-		})
-	}
+	return policy.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) && !when(c) }
+	})
 }
 
 func overrideAffinityTimeoutIf(timeout time.Duration, when func(s *corev1.ServiceSpec, set time.Duration) bool) func(*book) {
-	return func(b *book) {
-		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
-			return func(s *corev1.ServiceSpec) time.Duration {
-				if when(s, right(s)) {
-					return timeout
-				}
-				return right(s)
+	return affinityTimeout.Wrapped(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
+		return func(s *corev1.ServiceSpec) time.Duration {
+			if when(s, right(s)) {
+				return timeout
 			}
-		})
-	}
+			return right(s)
+		}
+	})
 }

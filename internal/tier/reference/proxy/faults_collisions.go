@@ -32,13 +32,11 @@ var collisionFaults = []faultEdit{
 		})(b)
 	}},
 	{fault.New("node-ports-move-to-new-address", "When a running node gains an address, node ports stop answering on those that it had.",
-		spec.ProxyNodePortEveryNode), func(b *book) {
-		servesNodePortsOn.In(b).Wrap(func(right func(*Node, netip.Addr) bool) func(*Node, netip.Addr) bool {
-			return func(n *Node, a netip.Addr) bool {
-				return right(n, a) && !(n.startCountAtAddressAdd > 0 && n.startCountAtAddressAdd == n.startCount && slices.Contains(n.Addresses, a))
-			}
-		})
-	}},
+		spec.ProxyNodePortEveryNode), servesNodePortsOn.Wrapped(func(right func(*Node, netip.Addr) bool) func(*Node, netip.Addr) bool {
+		return func(n *Node, a netip.Addr) bool {
+			return right(n, a) && !(n.startCountAtAddressAdd > 0 && n.startCountAtAddressAdd == n.startCount && slices.Contains(n.Addresses, a))
+		}
+	})},
 }
 
 // breakOtherServicesIf returns an edit under which a change to one Service breaks other Services in its namespace, until they are next updated.

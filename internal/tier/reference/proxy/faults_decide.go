@@ -14,11 +14,10 @@ import (
 
 // packetMatchingFaults affect which Service a packet matches, and which clients may connect.
 var packetMatchingFaults = []faultEdit{
-	{fault.New("ipvs-not-served", "In ipvs mode, virtual IPs are not proxied.", spec.ProxyIPVSBalances, spec.ProxyIPVSWatches), func(b *book) {
-		areRulesInEffect.In(b).Wrap(func(right func(*Node) bool) func(*Node) bool {
-			return func(n *Node) bool { return right(n) && !n.isIPVSMode() }
-		})
-	}},
+	{fault.New("ipvs-not-served", "In ipvs mode, virtual IPs are not proxied.",
+		spec.ProxyIPVSBalances, spec.ProxyIPVSWatches), areRulesInEffect.Wrapped(func(right func(*Node) bool) func(*Node) bool {
+		return func(n *Node) bool { return right(n) && !n.isIPVSMode() }
+	})},
 	{fault.New("protocol-ignored", "Ports with the same number and different protocols are treated as one port.",
 		spec.ProxyCapturesProtocol), func(b *book) {
 		makeLookupTarget.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
@@ -27,27 +26,23 @@ var packetMatchingFaults = []faultEdit{
 		matchesServicePort.In(b).Replace(matchesPortNameOnly)
 	}},
 	{fault.New("services-told-apart-by-port-only", "A connection to a cluster IP can reach any Service with the same port.",
-		spec.ProxyEqualPortsSeparate), func(b *book) {
-		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
-			return func(c *connection, t target) *destination {
-				if d := c.programmed.findDestinationIgnoringIP(t); d != nil {
-					return d
-				}
-				return right(c, t)
+		spec.ProxyEqualPortsSeparate), lookUpService.Wrapped(func(right lookupRule) lookupRule {
+		return func(c *connection, t target) *destination {
+			if d := c.programmed.findDestinationIgnoringIP(t); d != nil {
+				return d
 			}
-		})
-	}},
+			return right(c, t)
+		}
+	})},
 	{fault.New("host-services-told-apart-by-port-only", "A node's connection to a cluster IP can reach any Service with the same port.",
-		spec.ProxyEqualPortsSeparate), func(b *book) {
-		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
-			return func(c *connection, t target) *destination {
-				if d := c.programmed.findDestinationIgnoringIP(t); c.Host && d != nil {
-					return d
-				}
-				return right(c, t)
+		spec.ProxyEqualPortsSeparate), lookUpService.Wrapped(func(right lookupRule) lookupRule {
+		return func(c *connection, t target) *destination {
+			if d := c.programmed.findDestinationIgnoringIP(t); c.Host && d != nil {
+				return d
 			}
-		})
-	}},
+			return right(c, t)
+		}
+	})},
 	{fault.New("backends-shut-out", "A Pod cannot use a Service that it backs, even to reach the other endpoints.",
 		spec.ProxyClusterIPReachable, spec.ProxyHairpin), func(b *book) {
 		clientFilterRules.Append(b, func(c *connection) bool {
@@ -57,21 +52,19 @@ var packetMatchingFaults = []faultEdit{
 	{fault.New("drain-stops-serving", "The proxy drops new connections as soon as its node is being drained.",
 		spec.ProxyNodeDrainHealth), func(b *book) { clientFilterRules.Append(b, func(c *connection) bool { return !c.Draining }) }},
 	{fault.New("any-port-served", "Every port on a cluster IP routes to an endpoint.",
-		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), func(b *book) {
-		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
-			return func(c *connection, t target) *destination {
-				if d := right(c, t); d != nil || !c.programmed.allocatedClusterIPs[t.address] {
-					return d
-				}
-				for u, ds := range c.programmed.destinationsByTarget {
-					if u.address == t.address {
-						return ds[0]
-					}
-				}
-				return nil
+		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), lookUpService.Wrapped(func(right lookupRule) lookupRule {
+		return func(c *connection, t target) *destination {
+			if d := right(c, t); d != nil || !c.programmed.allocatedClusterIPs[t.address] {
+				return d
 			}
-		})
-	}},
+			for u, ds := range c.programmed.destinationsByTarget {
+				if u.address == t.address {
+					return ds[0]
+				}
+			}
+			return nil
+		}
+	})},
 	{fault.New("external-ips-not-served", "External IPs are not proxied.",
 		spec.ProxyExternalIPReachable), ignoreDestinationsIf(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
 	{fault.New("external-ips-gate-ignored", "External IPs are proxied even if the AllowServiceExternalIPs feature gate is disabled.",
@@ -88,31 +81,25 @@ var packetMatchingFaults = []faultEdit{
 
 	// Faults in the handling of packets that match no Service port.
 	{fault.New("cluster-ips-of-node", "Nodes treat cluster IPs as local addresses, so host processes respond on them.",
-		spec.ProxyHostPortsHidden), func(b *book) {
-		isTreatedAsNodeAddress.In(b).Replace(func(c *connection) bool { return c.programmed.allocatedClusterIPs[c.To.Addr()] })
-	}},
+		spec.ProxyHostPortsHidden), isTreatedAsNodeAddress.Replaced(func(c *connection) bool { return c.programmed.allocatedClusterIPs[c.To.Addr()] })},
 	{fault.New("external-addresses-expose-hosts", "Host processes respond on external IPs and load balancer IPs that belong to no node.",
-		spec.ProxyHostPortsHidden), func(b *book) {
-		isTreatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
-			for t := range c.programmed.destinationsByTarget {
-				if t.address == c.To.Addr() && contract.IsExternal(t.address) {
-					return true
-				}
+		spec.ProxyHostPortsHidden), isTreatedAsNodeAddress.Replaced(func(c *connection) bool {
+		for t := range c.programmed.destinationsByTarget {
+			if t.address == c.To.Addr() && contract.IsExternal(t.address) {
+				return true
 			}
-			return false
-		})
-	}},
+		}
+		return false
+	})},
 	{fault.New("external-addresses-of-node", "Nodes treat external IPs and load balancer IPs as local addresses, so host processes respond on them.",
-		spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode), func(b *book) {
-		isTreatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
-			for t, ds := range c.programmed.destinationsByTarget {
-				if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.hasAddress(t.address) {
-					return true
-				}
+		spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode), isTreatedAsNodeAddress.Replaced(func(c *connection) bool {
+		for t, ds := range c.programmed.destinationsByTarget {
+			if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.hasAddress(t.address) {
+				return true
 			}
-			return false
-		})
-	}},
+		}
+		return false
+	})},
 	{fault.New("nftables-unused-port-silent", "In nftables mode, traffic to an unused port on a cluster IP is dropped instead of rejected.",
 		spec.ProxyNftablesUnusedPortRejected), func(b *book) { unusedPortAction.In(b).Wrap(overrideInNFTablesMode(Drop)) }},
 	{fault.New("nftables-unallocated-address-refused", "In nftables mode, traffic to an unallocated cluster IP is rejected instead of dropped.",
@@ -122,21 +109,17 @@ var packetMatchingFaults = []faultEdit{
 	{fault.New("source-ranges-ignored", "loadBalancerSourceRanges is not enforced.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) { sourceRangesApply.In(b).Off() }},
 	{fault.New("source-ranges-on-node-ports", "loadBalancerSourceRanges also restricts node ports.",
-		spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesAdmit), func(b *book) {
-		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || c.dest.kind == NodePort }
-		})
-	}},
-	{fault.New("source-ranges-on-external-ips", "loadBalancerSourceRanges also restricts external IPs.", spec.ProxyLoadBalancerSourceRangesExternalIPs), func(b *book) {
-		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || c.dest.kind == ExternalIP }
-		})
-	}},
-	{fault.New("source-ranges-exempt-cluster", "loadBalancerSourceRanges does not apply to Pods and nodes.", spec.ProxyLoadBalancerSourceRangesInCluster), func(b *book) {
-		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) && !c.Inside }
-		})
-	}},
+		spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesAdmit), sourceRangesApply.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) || c.dest.kind == NodePort }
+	})},
+	{fault.New("source-ranges-on-external-ips", "loadBalancerSourceRanges also restricts external IPs.",
+		spec.ProxyLoadBalancerSourceRangesExternalIPs), sourceRangesApply.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) || c.dest.kind == ExternalIP }
+	})},
+	{fault.New("source-ranges-exempt-cluster", "loadBalancerSourceRanges does not apply to Pods and nodes.",
+		spec.ProxyLoadBalancerSourceRangesInCluster), sourceRangesApply.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) && !c.Inside }
+	})},
 	{fault.New("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		clientFilterRules.Append(b, func(c *connection) bool {
@@ -151,11 +134,9 @@ var packetMatchingFaults = []faultEdit{
 		})
 	}},
 	{fault.New("source-range-of-length-zero-refuses", "A /0 CIDR in loadBalancerSourceRanges allows no clients.",
-		spec.ProxyLoadBalancerSourceRangesZero), func(b *book) {
-		inSourceRange.In(b).Wrap(func(right func(netip.Prefix, netip.Addr) bool) func(netip.Prefix, netip.Addr) bool {
-			return func(r netip.Prefix, client netip.Addr) bool { return r.Bits() != 0 && right(r, client) }
-		})
-	}},
+		spec.ProxyLoadBalancerSourceRangesZero), inSourceRange.Wrapped(func(right func(netip.Prefix, netip.Addr) bool) func(netip.Prefix, netip.Addr) bool {
+		return func(r netip.Prefix, client netip.Addr) bool { return r.Bits() != 0 && right(r, client) }
+	})},
 }
 
 // destinationsOfOtherServices returns the destinations of other Services on the connection's address, if that address is of the given kind.
@@ -239,11 +220,9 @@ var nodePortFaults = []faultEdit{
 
 // changeNodePortAddresses returns an edit under which served decides whether node address a serves node ports. right is the correct answer.
 func changeNodePortAddresses(served func(n *Node, a netip.Addr, right bool) bool) func(*book) {
-	return func(b *book) {
-		servesNodePortsOn.In(b).Wrap(func(right nodeAddressRule) nodeAddressRule {
-			return func(n *Node, a netip.Addr) bool { return served(n, a, right(n, a)) }
-		})
-	}
+	return servesNodePortsOn.Wrapped(func(right nodeAddressRule) nodeAddressRule {
+		return func(n *Node, a netip.Addr) bool { return served(n, a, right(n, a)) }
+	})
 }
 
 // sourceAddressFaults affect masquerading and hairpin traffic.
@@ -255,11 +234,9 @@ var sourceAddressFaults = []faultEdit{
 		}
 	}},
 	{fault.New("masquerade-under-local", "The client source IP is not preserved with externalTrafficPolicy Local.",
-		spec.ProxyExternalLocalClientAddress), func(b *book) {
-		masqueradesUnderLocalPolicy.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || !c.Inside }
-		})
-	}},
+		spec.ProxyExternalLocalClientAddress), masqueradesUnderLocalPolicy.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) || !c.Inside }
+	})},
 	{fault.New("node-port-client-address-kept", "Node port traffic is not masqueraded with externalTrafficPolicy Cluster, so replies from other nodes are lost.",
 		spec.ProxyNodePortClientAddressAltered, spec.ProxyLoadBalancerClientAddressAltered), func(b *book) {
 		masqueradesUnderClusterPolicy.In(b).Off()
@@ -278,18 +255,14 @@ var sourceAddressFaults = []faultEdit{
 	{fault.New("hairpin-without-node-lost", "Hairpin traffic gets no response if the endpoint has no nodeName.",
 		spec.ProxyEndpointWithoutNodeRemote), func(b *book) { supportsHairpin.In(b).Replace(func(n *Node, d Decision) bool { return d.On == n.Name }) }},
 	{fault.New("hairpin-cluster-ip-only", "Hairpin traffic gets a response only through the cluster IP, although it is declared for every address.",
-		spec.ProxyHairpinDeclared), func(b *book) {
-		supportsHairpin.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
-	}},
+		spec.ProxyHairpinDeclared), supportsHairpin.Replaced(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })},
 }
 
 // keepStaleUDPFlowsIf returns an edit that keeps the matching UDP flows on their endpoint when they should move.
 func keepStaleUDPFlowsIf(matches func(Decision, []*Endpoint) bool) func(*book) {
-	return func(b *book) {
-		keepsUDPFlow.In(b).Wrap(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
-			return func(d Decision, es []*Endpoint) bool { return matches(d, es) || right(d, es) }
-		})
-	}
+	return keepsUDPFlow.Wrapped(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
+		return func(d Decision, es []*Endpoint) bool { return matches(d, es) || right(d, es) }
+	})
 }
 
 // udpFlowFaults leave UDP flows pinned to stale endpoints.

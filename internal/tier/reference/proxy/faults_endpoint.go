@@ -13,11 +13,10 @@ import (
 
 var endpointFaults = []faultEdit{
 	// Faults that use the wrong EndpointSlices or ports.
-	{fault.New("one-slice-only", "Only one EndpointSlice of a Service is used.", spec.ProxyEndpointSlicesJoined), func(b *book) {
-		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
-			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) { right(o, sp, of[:min(1, len(of))]) }
-		})
-	}},
+	{fault.New("one-slice-only", "Only one EndpointSlice of a Service is used.",
+		spec.ProxyEndpointSlicesJoined), collectEndpoints.Wrapped(func(right collectEndpointsRule) collectEndpointsRule {
+		return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) { right(o, sp, of[:min(1, len(of))]) }
+	})},
 	{fault.New("selectorless-not-served", "Services without a selector are not proxied.",
 		spec.ProxySelectorlessSlicesUsed), omitEndpointsIf(func(_ *Objects, sp *servicePort, _ []*discoveryv1.EndpointSlice) bool {
 		return len(sp.service.Spec.Selector) == 0
@@ -31,57 +30,45 @@ var endpointFaults = []faultEdit{
 		})
 	})},
 	{fault.New("endpoint-port-name-ignored", "Endpoint ports match every Service port, regardless of name.",
-		spec.ProxyEndpointPortNameMatched, spec.ProxyPortsIndependent), func(b *book) {
-		matchesServicePort.In(b).Replace(func(*servicePort, *discoveryv1.EndpointPort) bool { return true })
-	}},
+		spec.ProxyEndpointPortNameMatched,
+		spec.ProxyPortsIndependent), matchesServicePort.Replaced(func(*servicePort, *discoveryv1.EndpointPort) bool { return true })},
 	{fault.New("unnamed-service-port-matches-any", "An unnamed Service port matches endpoint ports of any name.",
 		spec.ProxyEndpointPortNameMatched), alsoMatchPortNamesIf(func(service, _ string) bool { return service == "" })},
 	{fault.New("unnamed-endpoint-port-matches-any", "An unnamed endpoint port matches Service ports of any name.",
 		spec.ProxyEndpointPortNameMatched), alsoMatchPortNamesIf(func(_, endpoint string) bool { return endpoint == "" })},
 	{fault.New("target-port-ignored", "Pods receive connections on port instead of targetPort.",
-		spec.ProxyTargetPortNumber, spec.ProxyClusterIPReachable), func(b *book) {
-		targetPort.In(b).Replace(func(sp *servicePort, _ *discoveryv1.EndpointSlice, _ *discoveryv1.EndpointPort) int32 {
-			return sp.port.Port
-		})
-	}},
+		spec.ProxyTargetPortNumber,
+		spec.ProxyClusterIPReachable), targetPort.Replaced(func(sp *servicePort, _ *discoveryv1.EndpointSlice, _ *discoveryv1.EndpointPort) int32 {
+		return sp.port.Port
+	})},
 	{fault.New("target-port-of-first-port", "Every Service port routes to the targetPort of the first port.",
-		spec.ProxyPortsIndependent, spec.ProxyTargetPortNumber, spec.ProxyCapturesProtocol), func(b *book) {
-		targetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
-			return func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32 {
-				if ports := sp.service.ports; len(ports) > 0 {
-					if first := *ports[0].endpointList(slice.AddressType); len(first) > 0 {
-						return int32(first[0].Address.Port())
-					}
+		spec.ProxyPortsIndependent, spec.ProxyTargetPortNumber, spec.ProxyCapturesProtocol), targetPort.Wrapped(func(right targetPortRule) targetPortRule {
+		return func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32 {
+			if ports := sp.service.ports; len(ports) > 0 {
+				if first := *ports[0].endpointList(slice.AddressType); len(first) > 0 {
+					return int32(first[0].Address.Port())
 				}
-				return right(sp, slice, p)
 			}
-		})
-	}},
+			return right(sp, slice, p)
+		}
+	})},
 	{fault.New("duplicate-endpoints-count", "An endpoint listed in two EndpointSlices receives twice its share of traffic.",
-		spec.ProxyEndpointDuplicate), func(b *book) {
-		addEndpoint.In(b).Replace(func(_ *Objects, list []*Endpoint, e *Endpoint) []*Endpoint { return append(list, e) })
-	}},
+		spec.ProxyEndpointDuplicate), addEndpoint.Replaced(func(_ *Objects, list []*Endpoint, e *Endpoint) []*Endpoint { return append(list, e) })},
 	{fault.New("serving-unset-is-not", "An unset serving condition is treated as false unless the endpoint is ready.",
-		spec.ProxyConditionUnset), func(b *book) {
-		defaultServingCondition.In(b).Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready == nil || *c.Ready })
-	}},
+		spec.ProxyConditionUnset), defaultServingCondition.Replaced(func(c *discoveryv1.EndpointConditions) bool { return c.Ready == nil || *c.Ready })},
 	{fault.New("ready-unset-is-not", "An unset ready condition is treated as false.",
 		spec.ProxyReadyUnsetUsed), func(b *book) { defaultReadyCondition.In(b).Off() }},
 	{fault.New("terminating-twin-wins", "If two endpoints have the same address, the terminating one takes precedence.",
-		spec.ProxyEndpointAddressReused), func(b *book) {
-		isPreferredOverDuplicate.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating })
-	}},
+		spec.ProxyEndpointAddressReused), isPreferredOverDuplicate.Replaced(func(e, _ *Endpoint) bool { return e.Terminating })},
 	{fault.New("unready-twin-wins", "If two endpoints have the same address, the unready one takes precedence.",
-		spec.ProxyEndpointReadyInOneSlice), func(b *book) {
-		isPreferredOverDuplicate.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
-			return func(e, other *Endpoint) bool {
-				if e.Terminating || other.Terminating || e.Ready == other.Ready {
-					return right(e, other)
-				}
-				return other.Ready
+		spec.ProxyEndpointReadyInOneSlice), isPreferredOverDuplicate.Wrapped(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
+		return func(e, other *Endpoint) bool {
+			if e.Terminating || other.Terminating || e.Ready == other.Ready {
+				return right(e, other)
 			}
-		})
-	}},
+			return other.Ready
+		}
+	})},
 	{fault.NewSlow("endpoints-beyond-5000-lost", "After the first 5000 endpoints, only one endpoint of each further Service is used.",
 		spec.ProxyManyServices), func(b *book) {
 		var snapshot *Objects
@@ -182,15 +169,13 @@ func matchesPortNameOnly(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 }
 
 func omitEndpointsIf(matches func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) bool) func(*book) {
-	return func(b *book) {
-		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
-			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
-				if !matches(o, sp, of) {
-					right(o, sp, of)
-				}
+	return collectEndpoints.Wrapped(func(right collectEndpointsRule) collectEndpointsRule {
+		return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
+			if !matches(o, sp, of) {
+				right(o, sp, of)
 			}
-		})
-	}
+		}
+	})
 }
 
 // changeEndpoints returns an edit that replaces a port's endpoints with the result of change, given its current and previous endpoints.
@@ -238,10 +223,8 @@ func (o *Objects) findServicePort(sp *servicePort) *servicePort {
 
 // alsoMatchPortNamesIf returns an edit that pairs a Service port with a differently named endpoint port if the predicate accepts their names.
 func alsoMatchPortNamesIf(match func(service, endpoint string) bool) func(*book) {
-	return func(b *book) {
-		matchesServicePort.In(b).Replace(func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
-			name := ptr.Deref(p.Name, "")
-			return (name == sp.port.Name || match(sp.port.Name, name)) && ptr.Deref(p.Protocol, corev1.ProtocolTCP) == sp.port.Protocol
-		})
-	}
+	return matchesServicePort.Replaced(func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
+		name := ptr.Deref(p.Name, "")
+		return (name == sp.port.Name || match(sp.port.Name, name)) && ptr.Deref(p.Protocol, corev1.ProtocolTCP) == sp.port.Protocol
+	})
 }

@@ -24,15 +24,11 @@ var healthCheckFaults = []faultEdit{
 			localPolicyFallback.In(b).Off()
 		}},
 	{fault.New("health-check-first-port", "The health check counts only the endpoints of the first port.",
-		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
-		portsForHealthCheck.In(b).Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
-	}},
+		spec.ProxyHealthCheckLocalEndpoints), portsForHealthCheck.Replaced(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })},
 	{fault.New("health-check-counts-one-family", "The health check of a dual-stack Service counts the IPv4 endpoints, in whichever IP family it is asked.",
-		spec.ProxyHealthCheckPerFamily), func(b *book) {
-		isHealthCheckOfIPv6.In(b).Wrap(func(right func(*service, netip.Addr) bool) func(*service, netip.Addr) bool {
-			return func(s *service, asked netip.Addr) bool { return right(s, asked) && len(s.Spec.IPFamilies) < 2 }
-		})
-	}},
+		spec.ProxyHealthCheckPerFamily), isHealthCheckOfIPv6.Wrapped(func(right func(*service, netip.Addr) bool) func(*service, netip.Addr) bool {
+		return func(s *service, asked netip.Addr) bool { return right(s, asked) && len(s.Spec.IPFamilies) < 2 }
+	})},
 	{fault.New("health-check-counts-unready", "The health check counts endpoints that are not ready.",
 		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails), func(b *book) { countsForHealthCheck.In(b).Replace((*Node).isLocal) }},
 	{fault.New("health-check-counts-remote", "The health check counts endpoints on other nodes.",
@@ -41,16 +37,14 @@ var healthCheckFaults = []faultEdit{
 		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails),
 		func(b *book) { healthCheckStatusCode.In(b).Replace(func(*Node, int) int { return http.StatusOK }) }},
 	{fault.New("drain-fails-health-check-port", "Health check node ports report failure on a node that is being drained.",
-		spec.ProxyNodeDrainHealthCheckPort), func(b *book) {
-		healthCheckStatusCode.In(b).Wrap(func(right func(*Node, int) int) func(*Node, int) int {
-			return func(n *Node, count int) int {
-				if n.Draining {
-					return http.StatusServiceUnavailable
-				}
-				return right(n, count)
+		spec.ProxyNodeDrainHealthCheckPort), healthCheckStatusCode.Wrapped(func(right func(*Node, int) int) func(*Node, int) int {
+		return func(n *Node, count int) int {
+			if n.Draining {
+				return http.StatusServiceUnavailable
 			}
-		})
-	}},
+			return right(n, count)
+		}
+	})},
 	{fault.New("health-check-on-every-address", "Health check node ports are reachable on node IPs that nodePortAddresses excludes.",
 		spec.ProxyHealthCheckNodePortAddresses), func(b *book) { servesHealthCheckOn.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 	{fault.New("health-check-port-given-up", "A health check node port is never opened if a host process was temporarily using it.",
@@ -69,15 +63,13 @@ var healthCheckFaults = []faultEdit{
 		})
 	}},
 	{fault.New("health-check-without-weight", "The health check response has no X-Load-Balancing-Endpoint-Weight header.",
-		spec.ProxyHealthCheckResponse), func(b *book) {
-		healthCheckResponse.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
-			return func(s *service, count int) *candidate.HTTPAnswer {
-				answer := right(s, count)
-				delete(answer.Header, endpointWeightHeader)
-				return answer
-			}
-		})
-	}},
+		spec.ProxyHealthCheckResponse), healthCheckResponse.Wrapped(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
+		return func(s *service, count int) *candidate.HTTPAnswer {
+			answer := right(s, count)
+			delete(answer.Header, endpointWeightHeader)
+			return answer
+		}
+	})},
 	{fault.New("health-check-miscounts", "The health check response reports one endpoint too many.",
 		spec.ProxyHealthCheckResponse), func(b *book) { // only the body is wrong, not the weight header
 		healthCheckResponse.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
@@ -101,11 +93,10 @@ var proxyHealthFaults = []faultEdit{
 		passesHealthz.In(b).Off()
 		passesLivez.In(b).Off()
 	}},
-	{fault.New("livez-follows-node", "/livez fails when the node is about to be deleted.", spec.ProxyHealthz), func(b *book) {
-		passesLivez.In(b).Wrap(func(right healthRule) healthRule {
-			return func(n *Node, now time.Time) bool { return right(n, now) && !n.Draining }
-		})
-	}},
+	{fault.New("livez-follows-node", "/livez fails when the node is about to be deleted.",
+		spec.ProxyHealthz), passesLivez.Wrapped(func(right healthRule) healthRule {
+		return func(n *Node, now time.Time) bool { return right(n, now) && !n.Draining }
+	})},
 
 	{fault.New("sync-metric-missing", "The sync duration metric is missing.",
 		spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod), func(b *book) { metricRules.Find(b, syncDurationMetric).Off() }},

@@ -69,13 +69,11 @@ var lifecycleFaults = []faultEdit{
 		})(b)
 	}},
 	{fault.New("ipv6-node-port-closes-node", "While an IPv6 Service has a node port, the nodes' IPv6 addresses refuse connections to host processes.",
-		spec.ProxyOtherTrafficUnaffected), func(b *book) {
-		allowsNonServiceTraffic.In(b).Replace(func(c *connection) bool {
-			return c.To.Port() >= firstNodePort || !c.To.Addr().Is6() || !c.hasAddress(c.To.Addr()) || !slices.ContainsFunc(c.programmed.services, func(s *service) bool {
-				return s.Spec.Type == corev1.ServiceTypeNodePort && s.Spec.IPFamilies[0] == corev1.IPv6Protocol
-			})
+		spec.ProxyOtherTrafficUnaffected), allowsNonServiceTraffic.Replaced(func(c *connection) bool {
+		return c.To.Port() >= firstNodePort || !c.To.Addr().Is6() || !c.hasAddress(c.To.Addr()) || !slices.ContainsFunc(c.programmed.services, func(s *service) bool {
+			return s.Spec.Type == corev1.ServiceTypeNodePort && s.Spec.IPFamilies[0] == corev1.IPv6Protocol
 		})
-	}},
+	})},
 }
 
 // firstNodePort is the start of the default node port range.

@@ -156,13 +156,12 @@ var exposedAddressFaults = []faultEdit{
 		return sp.service.Spec.Type == corev1.ServiceTypeClusterIP
 	})},
 	{fault.New("secondary-address-not-served", "Only the primary cluster IP of a Service is proxied.",
-		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies, spec.ProxyDualStackAffinity), func(b *book) {
-		exposePortRules.Find(b, exposeClusterIPs).Replace(func(o *Objects, sp *servicePort) {
-			for _, ip := range sp.service.Spec.ClusterIPs[:min(1, len(sp.service.Spec.ClusterIPs))] {
-				o.addRoute(ClusterIP, ip, sp.port.Port, sp)
-			}
-		})
-	}},
+		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies,
+		spec.ProxyDualStackAffinity), exposePortRules.Replaced(exposeClusterIPs, func(o *Objects, sp *servicePort) {
+		for _, ip := range sp.service.Spec.ClusterIPs[:min(1, len(sp.service.Spec.ClusterIPs))] {
+			o.addRoute(ClusterIP, ip, sp.port.Port, sp)
+		}
+	})},
 
 	{fault.New("load-balancer-not-served", "Load balancer IPs are not proxied.",
 		spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerIPModeVIP),
@@ -174,13 +173,10 @@ var exposedAddressFaults = []faultEdit{
 		return sp.port.Protocol == sp.service.ports[0].port.Protocol
 	})},
 	{fault.New("ip-mode-proxy-captured", "Nodes intercept traffic to a load balancer IP with ipMode Proxy.",
-		spec.ProxyLoadBalancerIPModeProxy), func(b *book) {
-		interceptsIngressIP.In(b).Replace(func(*corev1.LoadBalancerIngress) bool { return true })
-	}},
+		spec.ProxyLoadBalancerIPModeProxy), interceptsIngressIP.Replaced(func(*corev1.LoadBalancerIngress) bool { return true })},
 	{fault.New("ip-mode-vip-ignored", "A load balancer IP with ipMode VIP is not proxied.",
-		spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerReachable), func(b *book) {
-		interceptsIngressIP.In(b).Replace(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })
-	}},
+		spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerFromCluster,
+		spec.ProxyLoadBalancerReachable), interceptsIngressIP.Replaced(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })},
 
 	{fault.New("node-port-not-served", "Node ports are not proxied.",
 		spec.ProxyNodePortReachable, spec.ProxyNodePortSameEndpoints, spec.ProxyDualStackNodePorts, spec.ProxyNodePortEveryNode, spec.ProxyNodePortAddresses,
@@ -240,24 +236,20 @@ func breakAddressesOfDeletedService(takenOver bool) func(*book) {
 func isFirstPort(sp *servicePort) bool { return sp == sp.service.ports[0] }
 
 func skipProxyingPortsIf(matches func(*servicePort) bool) func(*book) {
-	return func(b *book) {
-		isPortProxied.In(b).Wrap(func(right func(*servicePort) bool) func(*servicePort) bool {
-			return func(sp *servicePort) bool { return right(sp) && !matches(sp) }
-		})
-	}
+	return isPortProxied.Wrapped(func(right func(*servicePort) bool) func(*servicePort) bool {
+		return func(sp *servicePort) bool { return right(sp) && !matches(sp) }
+	})
 }
 
 // exposeOnlyIf returns an edit that applies the rule r only to the Service ports for which matches returns true.
 func exposeOnlyIf(r rule.Rule[exposeRule], matches func(*servicePort) bool) func(*book) {
-	return func(b *book) {
-		exposePortRules.Find(b, r).Wrap(func(right exposeRule) exposeRule {
-			return func(o *Objects, sp *servicePort) {
-				if matches(sp) {
-					right(o, sp)
-				}
+	return exposePortRules.Wrapped(r, func(right exposeRule) exposeRule {
+		return func(o *Objects, sp *servicePort) {
+			if matches(sp) {
+				right(o, sp)
 			}
-		})
-	}
+		}
+	})
 }
 
 var healthCheckPortFaults = []faultEdit{

@@ -87,11 +87,9 @@ var statefulFaults = []faultEdit{
 		dropConnectionsIf(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
 	}},
 	{fault.New("source-ranges-of-ipv4-only", "loadBalancerSourceRanges is not enforced for IPv6.",
-		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
-		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) && c.To.Addr().Is4() }
-		})
-	}},
+		spec.ProxyLoadBalancerSourceRanges), sourceRangesApply.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) && c.To.Addr().Is4() }
+	})},
 	{fault.New("source-ranges-of-others", "Load balancers without loadBalancerSourceRanges block all clients while another Service sets the field.",
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerReachable), func(b *book) {
 		dropConnectionsIf(b, func(c *connection) bool {
@@ -108,23 +106,21 @@ var statefulFaults = []faultEdit{
 		})
 	})},
 	{fault.New("headless-twin-unserves", "A Service is not proxied while a headless Service selects the same Pods.",
-		spec.ProxyHeadlessNotProxied), func(b *book) {
-		indexServices.In(b).Wrap(func(right indexRule) indexRule {
-			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
-				right(o, services, of)
-				for _, headless := range services {
-					if headless.Spec.ClusterIP != corev1.ClusterIPNone || len(headless.Spec.Selector) == 0 {
-						continue
-					}
-					for t, ds := range o.destinationsByTarget {
-						if s := ds[0].port.service; s.Namespace == headless.Namespace && reflect.DeepEqual(s.Spec.Selector, headless.Spec.Selector) {
-							delete(o.destinationsByTarget, t)
-						}
+		spec.ProxyHeadlessNotProxied), indexServices.Wrapped(func(right indexRule) indexRule {
+		return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
+			right(o, services, of)
+			for _, headless := range services {
+				if headless.Spec.ClusterIP != corev1.ClusterIPNone || len(headless.Spec.Selector) == 0 {
+					continue
+				}
+				for t, ds := range o.destinationsByTarget {
+					if s := ds[0].port.service; s.Namespace == headless.Namespace && reflect.DeepEqual(s.Spec.Selector, headless.Spec.Selector) {
+						delete(o.destinationsByTarget, t)
 					}
 				}
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("shared-ingress-one-protocol", "If two Services share a load balancer IP and port number, the UDP Service is not proxied.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		runAfterIndexing(b, func(o *Objects) {
@@ -138,25 +134,23 @@ var statefulFaults = []faultEdit{
 		})
 	}},
 	{fault.New("node-ports-on-others-addresses", "Node ports are reachable on the external IPs and load balancer IPs of other Services.",
-		spec.ProxyExternalIPReachable), func(b *book) {
-		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
-			return func(c *connection, t target) *destination {
-				if d := right(c, t); d != nil {
-					return d
-				}
-				everyAddress := t
-				everyAddress.address = netip.Addr{}
-				for u, ds := range c.programmed.destinationsByTarget {
-					if u.address == t.address && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) {
-						if nodePorts := c.programmed.destinationsByTarget[everyAddress]; len(nodePorts) > 0 {
-							return nodePorts[0]
-						}
+		spec.ProxyExternalIPReachable), lookUpService.Wrapped(func(right lookupRule) lookupRule {
+		return func(c *connection, t target) *destination {
+			if d := right(c, t); d != nil {
+				return d
+			}
+			everyAddress := t
+			everyAddress.address = netip.Addr{}
+			for u, ds := range c.programmed.destinationsByTarget {
+				if u.address == t.address && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) {
+					if nodePorts := c.programmed.destinationsByTarget[everyAddress]; len(nodePorts) > 0 {
+						return nodePorts[0]
 					}
 				}
-				return nil
 			}
-		})
-	}},
+			return nil
+		}
+	})},
 	{fault.New("external-ip-new-endpoint-lost", "Traffic through an external IP to a newly added endpoint is dropped for a minute.",
 		spec.ProxyEndpointAdded, spec.ProxyExternalIPReachable), func(b *book) {
 		type member struct {
@@ -201,17 +195,15 @@ var statefulFaults = []faultEdit{
 		return c.dest.kind == NodePort && !slices.Contains(c.serviceSpec().IPFamilies, familyOf(c.To.Addr()))
 	})},
 	{fault.New("external-ip-first-port", "On an external IP, all ports of a Service route to the endpoints of the first port.",
-		spec.ProxyExternalIPReachable), func(b *book) {
-		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
-			return func(c *connection, t target) *destination {
-				d := right(c, t)
-				if d != nil && d.kind == ExternalIP {
-					return &destination{kind: d.kind, port: d.port.service.ports[0]}
-				}
-				return d
+		spec.ProxyExternalIPReachable), lookUpService.Wrapped(func(right lookupRule) lookupRule {
+		return func(c *connection, t target) *destination {
+			d := right(c, t)
+			if d != nil && d.kind == ExternalIP {
+				return &destination{kind: d.kind, port: d.port.service.ports[0]}
 			}
-		})
-	}},
+			return d
+		}
+	})},
 	{fault.New("affinity-outside-unserved", "A Service with session affinity is reachable only on its cluster IP.",
 		spec.ProxyAffinityClientIP), func(b *book) {
 		for _, r := range []rule.Rule[exposeRule]{exposeExternalIPs, exposeLoadBalancerIPs, exposeNodePort} {
@@ -383,11 +375,9 @@ var statefulFaults = []faultEdit{
 		})
 	})},
 	{fault.New("secondary-address-masqueraded", "With externalTrafficPolicy Local, the client source IP is preserved only on a node's first IP address.",
-		spec.ProxyExternalLocalClientAddress), func(b *book) {
-		masqueradesUnderLocalPolicy.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || slices.Contains(c.SecondaryAddresses, c.To.Addr()) }
-		})
-	}},
+		spec.ProxyExternalLocalClientAddress), masqueradesUnderLocalPolicy.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) || slices.Contains(c.SecondaryAddresses, c.To.Addr()) }
+	})},
 	{fault.New("no-endpoints-host-refused", "A Service without endpoints rejects only connections from hosts; other clients time out.",
 		spec.ProxyNoEndpointsRefused), dropInsteadOfReject(func(c *connection) bool { return !c.Host })},
 	{fault.New("no-endpoints-node-port-hangs", "Connections to the node ports of a Service without endpoints time out.",

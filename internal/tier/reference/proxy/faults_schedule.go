@@ -9,38 +9,33 @@ import (
 
 var schedulerFaults = []faultEdit{
 	{fault.New("balanced-unevenly", "One endpoint gets most of the connections.",
-		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyIptablesRandom), func(b *book) {
-		defaultScheduler.In(b).Wrap(func(right schedulerRule) schedulerRule {
-			return func(c *connection, eligible []*Endpoint) *Endpoint {
-				if len(eligible) > 1 && c.random.IntN(10) < 8 {
-					return eligible[0]
-				}
-				return right(c, eligible)
+		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints,
+		spec.ProxyIptablesRandom), defaultScheduler.Wrapped(func(right schedulerRule) schedulerRule {
+		return func(c *connection, eligible []*Endpoint) *Endpoint {
+			if len(eligible) > 1 && c.random.IntN(10) < 8 {
+				return eligible[0]
 			}
-		})
-	}},
+			return right(c, eligible)
+		}
+	})},
 	{fault.New("dead-endpoint-retried", "A connection to a Pod that does not respond is retried on another one.",
-		spec.ProxyIptablesNoRetry), func(b *book) {
-		defaultScheduler.In(b).Wrap(func(right schedulerRule) schedulerRule {
-			return func(c *connection, eligible []*Endpoint) *Endpoint {
-				if live := slices.DeleteFunc(slices.Clone(eligible), func(e *Endpoint) bool { return c.countConnections(e.Address) < 0 }); len(live) > 0 {
-					eligible = live
-				}
-				return right(c, eligible)
+		spec.ProxyIptablesNoRetry), defaultScheduler.Wrapped(func(right schedulerRule) schedulerRule {
+		return func(c *connection, eligible []*Endpoint) *Endpoint {
+			if live := slices.DeleteFunc(slices.Clone(eligible), func(e *Endpoint) bool { return c.countConnections(e.Address) < 0 }); len(live) > 0 {
+				eligible = live
 			}
-		})
-	}},
+			return right(c, eligible)
+		}
+	})},
 	{fault.New("last-endpoint-gets-the-rest", "Endpoints are tried in order with the same fixed probability, so the last one gets all remaining connections.",
-		spec.ProxyInternalClusterAllEndpoints), func(b *book) {
-		defaultScheduler.In(b).Replace(func(c *connection, eligible []*Endpoint) *Endpoint {
-			for _, e := range eligible[:len(eligible)-1] {
-				if c.random.IntN(len(eligible)) == 0 {
-					return e
-				}
+		spec.ProxyInternalClusterAllEndpoints), defaultScheduler.Replaced(func(c *connection, eligible []*Endpoint) *Endpoint {
+		for _, e := range eligible[:len(eligible)-1] {
+			if c.random.IntN(len(eligible)) == 0 {
+				return e
 			}
-			return eligible[len(eligible)-1]
-		})
-	}},
+		}
+		return eligible[len(eligible)-1]
+	})},
 	{fault.New("scheduler-rr-random", "The IPVS rr scheduler selects backends at random.",
 		spec.ProxyIPVSSchedulerRr), func(b *book) { roundRobinScheduler.In(b).Replace(pickRandomEndpoint) }},
 	{fault.New("scheduler-lc-random", "The IPVS lc scheduler selects backends at random.",

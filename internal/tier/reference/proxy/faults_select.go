@@ -20,17 +20,13 @@ var policyFaults = []faultEdit{
 		isExternalPolicyLocal.In(b).Replace(either)
 	}},
 	{fault.New("external-policy-on-cluster-ip", "externalTrafficPolicy also applies to traffic to the cluster IP.",
-		spec.ProxyExternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
-		isInternalPolicyLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), NodePort) }
-		})
-	}},
+		spec.ProxyExternalPolicyScope, spec.ProxyPoliciesIndependent), isInternalPolicyLocal.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), NodePort) }
+	})},
 	{fault.New("internal-policy-on-external-traffic", "internalTrafficPolicy also applies to external traffic.",
-		spec.ProxyInternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
-		isExternalPolicyLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), ClusterIP) }
-		})
-	}},
+		spec.ProxyInternalPolicyScope, spec.ProxyPoliciesIndependent), isExternalPolicyLocal.Wrapped(func(right connectionPredicate) connectionPredicate {
+		return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), ClusterIP) }
+	})},
 	{fault.New("internal-policy-on-internal-clients", "internalTrafficPolicy also applies to traffic from inside the cluster to a Service's other addresses.",
 		spec.ProxyInternalLocalFromCluster), func(b *book) {
 		for _, r := range []*rule.Rule[connectionPredicate]{isExternalPolicyLocal.In(b), isExternalTraffic.In(b)} {
@@ -68,16 +64,14 @@ var policyFaults = []faultEdit{
 	{fault.New("external-local-from-inside", "externalTrafficPolicy Local also applies to traffic from inside the cluster.",
 		spec.ProxyExternalLocalFromCluster), func(b *book) { isExternalTraffic.In(b).Replace(func(*connection) bool { return true }) }},
 	{fault.New("one-local-policy-refuses-inside", "If exactly one traffic policy is Local, external IPs refuse clients inside the cluster.",
-		spec.ProxyPolicyKeepsExternalIP, spec.ProxyExternalLocalFromCluster), func(b *book) {
-		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				if s := c.serviceSpec(); c.Inside && c.dest.kind == ExternalIP && hasLocalPolicy(s, ClusterIP) != hasLocalPolicy(s, ExternalIP) {
-					return nil, Refuse
-				}
-				return right(c, all)
+		spec.ProxyPolicyKeepsExternalIP, spec.ProxyExternalLocalFromCluster), applyClusterPolicy.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+			if s := c.serviceSpec(); c.Inside && c.dest.kind == ExternalIP && hasLocalPolicy(s, ClusterIP) != hasLocalPolicy(s, ExternalIP) {
+				return nil, Refuse
 			}
-		})
-	}},
+			return right(c, all)
+		}
+	})},
 	{fault.New("distribution-before-local", "trafficDistribution takes precedence over a Local traffic policy.",
 		spec.ProxyTrafficDistributionLocalFirst), func(b *book) {
 		undistributed := func(right connectionPredicate) connectionPredicate {
@@ -93,29 +87,26 @@ var policyFaults = []faultEdit{
 	{fault.New("node-port-on-backend-nodes-only", "Node ports are unreachable on nodes that have no local endpoints.",
 		spec.ProxyNodePortEveryNode, spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable), serveOnlyOnBackendNodes(NodePort)},
 	{fault.New("cluster-prefers-local", "The Cluster traffic policy prefers node-local endpoints.",
-		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyClusterIPSpreads, spec.ProxyAffinityNone), func(b *book) {
-		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				eligible, ifNone := right(c, all)
-				if sameNode := filterEndpoints(eligible, c.isLocal); len(sameNode) > 0 {
-					return sameNode, 0
-				}
-				return eligible, ifNone
+		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyClusterIPSpreads,
+		spec.ProxyAffinityNone), applyClusterPolicy.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+			eligible, ifNone := right(c, all)
+			if sameNode := filterEndpoints(eligible, c.isLocal); len(sameNode) > 0 {
+				return sameNode, 0
 			}
-		})
-	}},
+			return eligible, ifNone
+		}
+	})},
 	{fault.New("no-endpoints-dropped", "A connection to a Service without endpoints times out.", spec.ProxyNoEndpointsRefused), dropTrafficWithoutEndpoints},
 	{fault.New("distribution-inside-only", "trafficDistribution is ignored for external traffic.",
-		spec.ProxyTrafficDistributionExternal, spec.ProxyTopologyHintsUsed), func(b *book) {
-		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				if c.Inside || c.serviceSpec().TrafficDistribution == nil {
-					return right(c, all)
-				}
-				return filterEndpoints(all, func(e *Endpoint) bool { return e.Ready }), Refuse
+		spec.ProxyTrafficDistributionExternal, spec.ProxyTopologyHintsUsed), applyClusterPolicy.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+			if c.Inside || c.serviceSpec().TrafficDistribution == nil {
+				return right(c, all)
 			}
-		})
-	}},
+			return filterEndpoints(all, func(e *Endpoint) bool { return e.Ready }), Refuse
+		}
+	})},
 
 	// Faults in the Local traffic policy.
 	{fault.New("internal-local-falls-back", "internalTrafficPolicy Local falls back to other nodes.",
@@ -126,11 +117,9 @@ var policyFaults = []faultEdit{
 		spec.ProxyExternalLocalSilent, spec.ProxyRejectOrDropDeclared),
 		overrideNoLocalEndpointsIf(targetsExternalAddress, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
 	{fault.New("nodeless-endpoint-local-everywhere", "An endpoint without a nodeName is treated as local to every node.",
-		spec.ProxyEndpointWithoutNodeRemote), func(b *book) {
-		isEndpointOnNode.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
-			return func(n *Node, e *Endpoint) bool { return right(n, e) || e.Node == "" }
-		})
-	}},
+		spec.ProxyEndpointWithoutNodeRemote), isEndpointOnNode.Wrapped(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
+		return func(n *Node, e *Endpoint) bool { return right(n, e) || e.Node == "" }
+	})},
 	{fault.New("local-pods-unseen", "With a Local traffic policy, a node with several local endpoints is treated as having none.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), hideLocalEndpointsIf(func(sameNode []*Endpoint) bool { return len(sameNode) > 1 })},
 	{fault.New("unready-hides-ready", "With a Local traffic policy, one unready endpoint hides the ready endpoints on its node.",
@@ -141,30 +130,26 @@ var policyFaults = []faultEdit{
 
 // serveOnlyOnBackendNodes returns an edit that drops traffic for one kind of address on nodes without a local endpoint.
 func serveOnlyOnBackendNodes(kind Kind) func(*book) {
-	return func(b *book) {
-		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				if c.dest.kind == kind && !slices.ContainsFunc(all, c.isLocal) {
-					return nil, Drop
-				}
-				return right(c, all)
+	return applyClusterPolicy.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+			if c.dest.kind == kind && !slices.ContainsFunc(all, c.isLocal) {
+				return nil, Drop
 			}
-		})
-	}
+			return right(c, all)
+		}
+	})
 }
 
 // overrideNoLocalEndpointsIf returns an edit that changes how a Local policy handles matching connections when all endpoints are on other nodes.
 func overrideNoLocalEndpointsIf(matches connectionPredicate, do policyRule) func(*book) {
-	return func(b *book) {
-		handleNoLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
-				if matches(c) {
-					return do(c, elsewhere)
-				}
-				return right(c, elsewhere)
+	return handleNoLocalEndpoints.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
+			if matches(c) {
+				return do(c, elsewhere)
 			}
-		})
-	}
+			return right(c, elsewhere)
+		}
+	})
 }
 
 func targetsClusterIP(c *connection) bool       { return c.dest.kind == ClusterIP }
@@ -176,17 +161,15 @@ func useRemoteEndpoints(_ *connection, elsewhere []*Endpoint) ([]*Endpoint, Answ
 
 // hideLocalEndpointsIf returns an edit under which a Local policy finds no endpoints on a node if the predicate accepts that node's endpoints.
 func hideLocalEndpointsIf(when func(sameNode []*Endpoint) bool) func(*book) {
-	return func(b *book) {
-		filterSameNodeEndpoints.In(b).Wrap(func(right endpointFilter) endpointFilter {
-			return func(n *Node, all []*Endpoint) []*Endpoint {
-				sameNode := right(n, all)
-				if when(sameNode) {
-					return nil
-				}
-				return sameNode
+	return filterSameNodeEndpoints.Wrapped(func(right endpointFilter) endpointFilter {
+		return func(n *Node, all []*Endpoint) []*Endpoint {
+			sameNode := right(n, all)
+			if when(sameNode) {
+				return nil
 			}
-		})
-	}
+			return sameNode
+		}
+	})
 }
 
 var eligibilityFaults = []faultEdit{
@@ -196,11 +179,9 @@ var eligibilityFaults = []faultEdit{
 	{fault.New("terminating-mixed-with-ready", "Terminating endpoints receive connections even if ready endpoints exist.",
 		spec.ProxyTerminatingAvoided), treatAsReadyIf(func(e *Endpoint) bool { return e.Serving && e.Terminating })},
 	{fault.New("ready-terminating-unused", "An endpoint that is both ready and terminating, as with publishNotReadyAddresses, counts as not ready.",
-		spec.ProxyPolicyReadyBackends, spec.ProxyPublishNotReadyTraffic), func(b *book) {
-		isReadyEndpoint.In(b).Wrap(func(right func(*Endpoint) bool) func(*Endpoint) bool {
-			return func(e *Endpoint) bool { return right(e) && !e.Terminating }
-		})
-	}},
+		spec.ProxyPolicyReadyBackends, spec.ProxyPublishNotReadyTraffic), isReadyEndpoint.Wrapped(func(right func(*Endpoint) bool) func(*Endpoint) bool {
+		return func(e *Endpoint) bool { return right(e) && !e.Terminating }
+	})},
 	{fault.New("local-fallback-outlasts-rollout", "Under a Local policy, a node that has fallen back to terminating endpoints keeps them when a ready one appears.",
 		spec.ProxyTerminatingAvoided), func(b *book) {
 		var fellBack sync.Map
@@ -218,16 +199,15 @@ var eligibilityFaults = []faultEdit{
 		})
 	}},
 	{fault.New("rollout-node-port-lost", "Some new node port connections are dropped while an endpoint is terminating.",
-		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeLossless, spec.ProxyNodePortReachable), func(b *book) {
-		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				if c.dest.kind == NodePort && c.random.IntN(4) == 0 && slices.ContainsFunc(all, func(e *Endpoint) bool { return e.Terminating }) {
-					return nil, Drop
-				}
-				return right(c, all)
+		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeLossless,
+		spec.ProxyNodePortReachable), applyClusterPolicy.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+			if c.dest.kind == NodePort && c.random.IntN(4) == 0 && slices.ContainsFunc(all, func(e *Endpoint) bool { return e.Terminating }) {
+				return nil, Drop
 			}
-		})
-	}},
+			return right(c, all)
+		}
+	})},
 	{fault.New("finished-endpoint-used", "Endpoints that are no longer serving are also used as a fallback.",
 		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends, spec.ProxyUnreadyEndpointAvoided),
 		func(b *book) {
@@ -263,45 +243,37 @@ func widenEndpointPredicate(other func(*Endpoint) bool) func(right func(*Endpoin
 
 // limitReadyEndpoints returns an edit that uses only a subset of the ready endpoints under the Cluster policy.
 func limitReadyEndpoints(subset func([]*Endpoint) []*Endpoint) func(*book) {
-	return func(b *book) {
-		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
-			return func(n *Node, ready, all []*Endpoint) []*Endpoint { return subset(right(n, ready, all)) }
-		})
-	}
+	return filterByHints.Wrapped(func(right hintFilter) hintFilter {
+		return func(n *Node, ready, all []*Endpoint) []*Endpoint { return subset(right(n, ready, all)) }
+	})
 }
 
 var hintFaults = []faultEdit{
 	{fault.New("hints-ignored", "Topology hints are ignored.",
-		spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), func(b *book) {
-		filterByHints.In(b).Replace(func(_ *Node, ready, _ []*Endpoint) []*Endpoint { return ready })
-	}},
-	{fault.New("zone-of-start-missed", "After a restart, the proxy does not learn its node's zone.", spec.ProxyTopologyHintsUsed), func(b *book) {
-		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
-			return func(n *Node, ready, all []*Endpoint) []*Endpoint {
-				if n.startCount > 1 {
-					return ready
-				}
-				return right(n, ready, all)
+		spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameZone,
+		spec.ProxyTrafficDistributionSameNode), filterByHints.Replaced(func(_ *Node, ready, _ []*Endpoint) []*Endpoint { return ready })},
+	{fault.New("zone-of-start-missed", "After a restart, the proxy does not learn its node's zone.",
+		spec.ProxyTopologyHintsUsed), filterByHints.Wrapped(func(right hintFilter) hintFilter {
+		return func(n *Node, ready, all []*Endpoint) []*Endpoint {
+			if n.startCount > 1 {
+				return ready
 			}
-		})
-	}},
-	{fault.New("hints-of-unready-count", "Topology hints are ignored if an unready endpoint lacks them.", spec.ProxyTopologyHintsUsed), func(b *book) {
-		areHintsComplete.In(b).Replace(func(n *Node, kind hintRule, _, all []*Endpoint) bool { return n.allHaveHint(kind, all) })
-	}},
-	{fault.New("incomplete-hints-used", "Topology hints are used even if an endpoint lacks them.", spec.ProxyTopologyHintsIncomplete), func(b *book) {
-		areHintsComplete.In(b).Replace(func(n *Node, kind hintRule, ready, _ []*Endpoint) bool { return n.anyHasHint(kind, ready) })
-	}},
+			return right(n, ready, all)
+		}
+	})},
+	{fault.New("hints-of-unready-count", "Topology hints are ignored if an unready endpoint lacks them.",
+		spec.ProxyTopologyHintsUsed), areHintsComplete.Replaced(func(n *Node, kind hintRule, _, all []*Endpoint) bool { return n.allHaveHint(kind, all) })},
+	{fault.New("incomplete-hints-used", "Topology hints are used even if an endpoint lacks them.",
+		spec.ProxyTopologyHintsIncomplete), areHintsComplete.Replaced(func(n *Node, kind hintRule, ready, _ []*Endpoint) bool { return n.anyHasHint(kind, ready) })},
 	{fault.New("unfitting-hints-used", "If no topology hint matches, the Service is treated as having no endpoints.",
-		spec.ProxyTopologyHintsIncomplete, spec.ProxyEveryWay), func(b *book) {
-		filterByHints.In(b).Replace(func(n *Node, ready, all []*Endpoint) []*Endpoint {
-			for i := range hintRules.In(n.book) {
-				if areHintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
-					return n.endpointsWithMatchingHint(hintRules.In(n.book)[i].Do, ready)
-				}
+		spec.ProxyTopologyHintsIncomplete, spec.ProxyEveryWay), filterByHints.Replaced(func(n *Node, ready, all []*Endpoint) []*Endpoint {
+		for i := range hintRules.In(n.book) {
+			if areHintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
+				return n.endpointsWithMatchingHint(hintRules.In(n.book)[i].Do, ready)
 			}
-			return ready
-		})
-	}},
+		}
+		return ready
+	})},
 	{fault.New("node-hints-by-place", "If endpoints have node hints, those on the client's node are preferred regardless of the hint values.",
 		spec.ProxyTopologyHintsUsed), func(b *book) {
 		forNode := hintRules.Find(b, matchNodeHint).Do

@@ -41,11 +41,9 @@ var specialValueFaults = []faultEdit{
 }
 
 func useOnlyFirstEndpoints(n int) func(*book) {
-	return func(b *book) {
-		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
-			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) { return right(c, all[:min(n, len(all))]) }
-		})
-	}
+	return applyClusterPolicy.Wrapped(func(right policyRule) policyRule {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) { return right(c, all[:min(n, len(all))]) }
+	})
 }
 
 func proxyAllPortsExcept(match func(*servicePort) bool) func(*book) {
@@ -53,20 +51,16 @@ func proxyAllPortsExcept(match func(*servicePort) bool) func(*book) {
 }
 
 func ignoreExternalLocalPolicyIf(where func(*connection) bool) func(*book) {
-	return func(b *book) {
-		isExternalPolicyLocal.In(b).Replace(func(c *connection) bool { return hasLocalPolicy(c.serviceSpec(), NodePort) && !where(c) })
-	}
+	return isExternalPolicyLocal.Replaced(func(c *connection) bool { return hasLocalPolicy(c.serviceSpec(), NodePort) && !where(c) })
 }
 
 // omitEndpointsIfAnySliceMatches leaves a port without endpoints if one of its EndpointSlices matches.
 func omitEndpointsIfAnySliceMatches(match func(*servicePort, *discoveryv1.EndpointSlice) bool) func(*book) {
-	return func(b *book) {
-		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
-			return func(o *Objects, sp *servicePort, all []*discoveryv1.EndpointSlice) {
-				if !slices.ContainsFunc(all, func(s *discoveryv1.EndpointSlice) bool { return match(sp, s) }) {
-					right(o, sp, all)
-				}
+	return collectEndpoints.Wrapped(func(right collectEndpointsRule) collectEndpointsRule {
+		return func(o *Objects, sp *servicePort, all []*discoveryv1.EndpointSlice) {
+			if !slices.ContainsFunc(all, func(s *discoveryv1.EndpointSlice) bool { return match(sp, s) }) {
+				right(o, sp, all)
 			}
-		})
-	}
+		}
+	})
 }

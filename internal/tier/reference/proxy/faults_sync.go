@@ -20,16 +20,15 @@ var startupFaults = []faultEdit{
 		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits), func(b *book) { // the proxy then forwards no traffic
 		kernelSupportsMode.In(b).Replace(func(*candidate.ProxyConfiguration) bool { return true })
 	}},
-	{fault.New("ipvs-falls-back", "The proxy falls back to iptables mode if the kernel lacks IPVS.", spec.ProxyIPVSExits), func(b *book) {
-		kernelSupportsMode.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
-			return func(config *candidate.ProxyConfiguration) bool {
-				if !right(config) {
-					config.Mode = "iptables"
-				}
-				return true
+	{fault.New("ipvs-falls-back", "The proxy falls back to iptables mode if the kernel lacks IPVS.",
+		spec.ProxyIPVSExits), kernelSupportsMode.Wrapped(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
+		return func(config *candidate.ProxyConfiguration) bool {
+			if !right(config) {
+				config.Mode = "iptables"
 			}
-		})
-	}},
+			return true
+		}
+	})},
 	{fault.New("mode-ignored", "The proxy runs in iptables mode regardless of its configuration.",
 		spec.ProxyModeConfigured, spec.ProxyNftablesUnusedPortRejected, spec.ProxyNftablesUnallocatedAddressDropped, spec.ProxyNftablesNodePortsPrimary,
 		spec.ProxyIPVSBalances, spec.ProxyIPVSSchedulerRr), changeConfig(func(_ *Node, config *candidate.ProxyConfiguration) { config.Mode = "iptables" })},
@@ -40,17 +39,16 @@ var startupFaults = []faultEdit{
 				*config = candidate.ProxyConfiguration{Mode: config.Mode}
 			}
 		})},
-	{fault.New("flags-win", "Flags take precedence over the configuration file.", spec.ProxyConfigFileWins), func(b *book) {
-		onConfigure.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
-			return func(n *Node, config *candidate.ProxyConfiguration) {
-				right(n, config)
-				for _, flag := range config.Flags {
-					name, value, _ := strings.Cut(strings.TrimLeft(flag, "-"), "=")
-					n.applyFlag(name, value)
-				}
+	{fault.New("flags-win", "Flags take precedence over the configuration file.",
+		spec.ProxyConfigFileWins), onConfigure.Wrapped(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+		return func(n *Node, config *candidate.ProxyConfiguration) {
+			right(n, config)
+			for _, flag := range config.Flags {
+				name, value, _ := strings.Cut(strings.TrimLeft(flag, "-"), "=")
+				n.applyFlag(name, value)
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("min-sync-period-default-long", "minSyncPeriod is ten seconds by default.",
 		spec.ProxySyncMinPeriodDefault), changeMinSyncPeriod(func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration {
 		if config.MinSyncPeriod == "default" || config.MinSyncPeriod == "" {
@@ -65,20 +63,17 @@ var startupFaults = []faultEdit{
 		}
 		return right
 	})},
-	{fault.New("configuration-reloaded", "Changes to the configuration file take effect without a restart.", spec.ProxyConfigNotReloaded), func(b *book) {
-		onConfigRewrite.In(b).Replace(func(n *Node, config *candidate.ProxyConfiguration) { n.Start(*config) })
-	}},
+	{fault.New("configuration-reloaded", "Changes to the configuration file take effect without a restart.",
+		spec.ProxyConfigNotReloaded), onConfigRewrite.Replaced(func(n *Node, config *candidate.ProxyConfiguration) { n.Start(*config) })},
 	{fault.New("restarted-proxy-flushes", "On startup, the proxy flushes the existing rules and does not sync.",
-		spec.ProxyRestartKeepsTraffic, spec.ProxyGapFollowed), func(b *book) {
-		onStart.In(b).Wrap(func(right func(*Node)) func(*Node) {
-			return func(n *Node) {
-				right(n)
-				if n.programmed != nil {
-					n.programmed, n.lastSyncTime = nil, farFuture
-				}
+		spec.ProxyRestartKeepsTraffic, spec.ProxyGapFollowed), onStart.Wrapped(func(right func(*Node)) func(*Node) {
+		return func(n *Node) {
+			right(n)
+			if n.programmed != nil {
+				n.programmed, n.lastSyncTime = nil, farFuture
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("started-proxy-refuses", "After a restart, the proxy refuses the first connections to each previously programmed Service.",
 		spec.ProxyRestartKeepsTraffic), func(b *book) {
 		refused := map[*Node]map[types.UID]int{} // the number of connections still to refuse
@@ -196,14 +191,13 @@ var startupFaults = []faultEdit{
 			}
 		})
 	}},
-	{fault.New("stopped-proxy-flushes", "The proxy deletes its rules when it exits.", spec.ProxyRestartKeepsTraffic), func(b *book) {
-		onStop.In(b).Wrap(func(right func(*Node)) func(*Node) {
-			return func(n *Node) {
-				right(n)
-				n.programmed = nil
-			}
-		})
-	}},
+	{fault.New("stopped-proxy-flushes", "The proxy deletes its rules when it exits.",
+		spec.ProxyRestartKeepsTraffic), onStop.Wrapped(func(right func(*Node)) func(*Node) {
+		return func(n *Node) {
+			right(n)
+			n.programmed = nil
+		}
+	})},
 }
 
 // keepDeletedObjectsAfter returns an edit that makes the proxy remember its programmed objects when an event occurs, and keep serving them
@@ -227,14 +221,12 @@ func keepDeletedObjectsAfter(selectHook func(*book) *rule.Rule[func(*Node)]) fun
 var farFuture = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func changeConfig(change func(*Node, *candidate.ProxyConfiguration)) func(*book) {
-	return func(b *book) {
-		onConfigure.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
-			return func(n *Node, config *candidate.ProxyConfiguration) {
-				change(n, config)
-				right(n, config)
-			}
-		})
-	}
+	return onConfigure.Wrapped(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+		return func(n *Node, config *candidate.ProxyConfiguration) {
+			change(n, config)
+			right(n, config)
+		}
+	})
 }
 
 func (n *Node) applyFlag(name, value string) {
@@ -251,11 +243,9 @@ func (n *Node) applyFlag(name, value string) {
 }
 
 func changeMinSyncPeriod(change func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration) func(*book) {
-	return func(b *book) {
-		minSyncPeriod.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) time.Duration) func(*candidate.ProxyConfiguration) time.Duration {
-			return func(config *candidate.ProxyConfiguration) time.Duration { return change(config, right(config)) }
-		})
-	}
+	return minSyncPeriod.Wrapped(func(right func(*candidate.ProxyConfiguration) time.Duration) func(*candidate.ProxyConfiguration) time.Duration {
+		return func(config *candidate.ProxyConfiguration) time.Duration { return change(config, right(config)) }
+	})
 }
 
 var syncFaults = []faultEdit{
@@ -270,11 +260,9 @@ var syncFaults = []faultEdit{
 		})
 	}},
 	{fault.New("changes-programmed-late", "A change waits for the next periodic sync.",
-		spec.ProxySyncMinPeriodDelay, spec.ProxySyncMinPeriodDefault), func(b *book) {
-		isChangeSyncDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool {
-			return n.needsSync(current) && since >= n.syncPeriod
-		})
-	}},
+		spec.ProxySyncMinPeriodDelay, spec.ProxySyncMinPeriodDefault), isChangeSyncDue.Replaced(func(n *Node, current *Objects, since time.Duration) bool {
+		return n.needsSync(current) && since >= n.syncPeriod
+	})},
 	{fault.New("periodic-sync-missing", "Nothing is programmed unless something changes.",
 		spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { isPeriodicSyncDue.In(b).Off() }},
 	{fault.New("ipvs-not-following", "In ipvs mode, endpoint changes are ignored.", spec.ProxyIPVSWatches), func(b *book) {
@@ -286,37 +274,32 @@ var syncFaults = []faultEdit{
 		isChangeSyncDue.In(b).Wrap(first)
 		isPeriodicSyncDue.In(b).Wrap(first)
 	}},
-	{fault.NewSlow("changes-late-among-many", "With more than 500 Services, changes are programmed two minutes late.", spec.ProxyScale), func(b *book) {
-		isSharedNodeSyncDue.In(b).Replace(func(_ *Node, current *Objects, since time.Duration) bool {
-			return len(current.services) <= scalabilityFaultThreshold || since >= 2*time.Minute
-		})
-	}},
+	{fault.NewSlow("changes-late-among-many", "With more than 500 Services, changes are programmed two minutes late.",
+		spec.ProxyScale), isSharedNodeSyncDue.Replaced(func(_ *Node, current *Objects, since time.Duration) bool {
+		return len(current.services) <= scalabilityFaultThreshold || since >= 2*time.Minute
+	})},
 	{fault.New("merged-changes-lost", "Changes that are batched into one sync are lost.",
-		spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay), func(b *book) {
-		runSync.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
-			return func(n *Node, now time.Time, current *Objects) {
-				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSyncTime) >= n.minSyncInterval {
-					n.lastSyncTime, n.syncCount = now, n.syncCount+1 // mark a burst of changes as programmed without applying them
-					n.programmed = n.programmed.withVersion(current.Version)
-					return
-				}
-				right(n, now, current)
+		spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay), runSync.Wrapped(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
+		return func(n *Node, now time.Time, current *Objects) {
+			if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSyncTime) >= n.minSyncInterval {
+				n.lastSyncTime, n.syncCount = now, n.syncCount+1 // mark a burst of changes as programmed without applying them
+				n.programmed = n.programmed.withVersion(current.Version)
+				return
 			}
-		})
-	}},
+			right(n, now, current)
+		}
+	})},
 
 	// Faults that make a sync program the wrong rules.
 	{fault.New("partial-sync-loses-services", "A partial sync drops the rules of other Services.",
-		spec.ProxyPartialSyncComplete, spec.ProxyClusterIPReachable), func(b *book) {
-		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
-			return func(n *Node, earlier, current *Objects) {
-				right(n, earlier, current)
-				if earlier != nil {
-					n.programmed = current.withoutEverySecondService(earlier)
-				}
+		spec.ProxyPartialSyncComplete, spec.ProxyClusterIPReachable), syncSteps.Wrapped(programServices, func(right syncStep) syncStep {
+		return func(n *Node, earlier, current *Objects) {
+			right(n, earlier, current)
+			if earlier != nil {
+				n.programmed = current.withoutEverySecondService(earlier)
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("flushed-rules-not-repaired", "Rules flushed by another process are not restored.",
 		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull, spec.ProxyClusterIPOnEveryNode), runSyncStepOnlyIf(restoreFlushedRules, func(_ *Node, first bool) bool { return first })},
 	{fault.New("flushed-rules-repaired-once", "Rules are not restored after a second flush.", spec.ProxySyncPeriodInterference), func(b *book) {
@@ -394,13 +377,11 @@ func unionOfEndpoints(now, before []*Endpoint) []*Endpoint {
 
 // runSyncStepOnlyIf returns an edit that skips r, one step of a proxy sync, unless matches returns true.
 func runSyncStepOnlyIf(r rule.Rule[syncStep], matches func(n *Node, isFirstSync bool) bool) func(*book) {
-	return func(b *book) {
-		syncSteps.Find(b, r).Wrap(func(right syncStep) syncStep {
-			return func(n *Node, earlier, current *Objects) {
-				if matches(n, earlier == nil) {
-					right(n, earlier, current)
-				}
+	return syncSteps.Wrapped(r, func(right syncStep) syncStep {
+		return func(n *Node, earlier, current *Objects) {
+			if matches(n, earlier == nil) {
+				right(n, earlier, current)
 			}
-		})
-	}
+		}
+	})
 }

@@ -58,6 +58,14 @@ func Rule[B ~Book, F any](r *Registry[B], name string, do F, cites ...spec.ID) H
 // In returns the book's copy of the rule.
 func (h Handle[B, F]) In(book *B) *rule.Rule[F] { return Book(*book).entries[h.index].(*rule.Rule[F]) }
 
+// Replaced returns the edit of a fault that replaces the rule's function. All books share do, so it must keep no state.
+func (h Handle[B, F]) Replaced(do F) func(*B) { return func(book *B) { h.In(book).Replace(do) } }
+
+// Wrapped returns the edit of a fault that wraps the rule's function. around is called once for each book, so it may declare state.
+func (h Handle[B, F]) Wrapped(around func(right F) F) func(*B) {
+	return func(book *B) { h.In(book).Wrap(around) }
+}
+
 // ListHandle identifies a list of rules whose functions have type F.
 type ListHandle[B ~Book, F any] struct{ index int }
 
@@ -76,6 +84,16 @@ func (h ListHandle[B, F]) list(book *B) *[]rule.Rule[F] {
 // Find returns the book's copy of a member of the list. It panics if the rule is not a member.
 func (h ListHandle[B, F]) Find(book *B, member rule.Rule[F]) *rule.Rule[F] {
 	return rule.Find(h.In(book), member.Name)
+}
+
+// Replaced is Handle.Replaced for a member of the list.
+func (h ListHandle[B, F]) Replaced(member rule.Rule[F], do F) func(*B) {
+	return func(book *B) { h.Find(book, member).Replace(do) }
+}
+
+// Wrapped is Handle.Wrapped for a member of the list.
+func (h ListHandle[B, F]) Wrapped(member rule.Rule[F], around func(right F) F) func(*B) {
+	return func(book *B) { h.Find(book, member).Wrap(around) }
 }
 
 // InsertBefore inserts the function do before member, in the copy of the list that book holds. Use it to inject a deliberate bug.

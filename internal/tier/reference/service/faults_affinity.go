@@ -60,9 +60,7 @@ var affinityFaults = []faultEdit{
 }
 
 func changeAffinityTimeoutLimits(other func(least, most int32) (int32, int32)) func(*book) {
-	return func(b *book) {
-		affinityTimeoutLimits.In(b).Wrap(func(right func() (int32, int32)) func() (int32, int32) {
-			return func() (int32, int32) { return other(right()) }
-		})
-	}
+	return affinityTimeoutLimits.Wrapped(func(right func() (int32, int32)) func() (int32, int32) {
+		return func() (int32, int32) { return other(right()) }
+	})
 }

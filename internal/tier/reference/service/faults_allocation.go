@@ -110,16 +110,15 @@ var allocationFaults = []faultEdit{
 			return suppressErrorIf(t.dryRun && !isAlreadyAllocatedError(err), err)
 		})},
 
-	{fault.New("dry-run-one-range", "A dry run considers only one ServiceCIDR.", spec.AllocServiceCIDRDryRun), func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
-			return func(t *Transaction, ip netip.Addr) error {
-				if ranges := t.rules.ips.ranges; t.dryRun && len(ranges) > 0 && !ranges[len(ranges)-1].Prefix().Contains(ip) {
-					return t.rules.ips.inNoRange()
-				}
-				return right(t, ip)
+	{fault.New("dry-run-one-range", "A dry run considers only one ServiceCIDR.",
+		spec.AllocServiceCIDRDryRun), chosenAddressTaken.Wrapped(func(right allocateRequestedIPRule) allocateRequestedIPRule {
+		return func(t *Transaction, ip netip.Addr) error {
+			if ranges := t.rules.ips.ranges; t.dryRun && len(ranges) > 0 && !ranges[len(ranges)-1].Prefix().Contains(ip) {
+				return t.rules.ips.inNoRange()
 			}
-		})
-	}},
+			return right(t, ip)
+		}
+	})},
 	{fault.New("dry-run-leaving-range", "A dry run is rejected while a ServiceCIDR is terminating.", spec.AllocServiceCIDRDryRun), func(b *book) {
 		leaving := false
 		removedRangeGivesNothing.In(b).Wrap(func(right removeRangeRule) removeRangeRule {
@@ -148,16 +147,14 @@ var allocationFaults = []faultEdit{
 
 	// Faults that make dynamic allocation fail.
 	{fault.New("full-range-blocks-all", "Exhausting the Service CIDR of one IP family blocks allocation in the other.",
-		spec.AllocDualStackEachFamily), func(b *book) {
-		freeAddressTaken.In(b).Wrap(func(right allocateFreeIPRule) allocateFreeIPRule {
-			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
-				if t.rules.ips.hasExhaustedCIDR(otherFamily(family)) {
-					return netip.Addr{}, allocator.ErrFull
-				}
-				return right(t, family)
+		spec.AllocDualStackEachFamily), freeAddressTaken.Wrapped(func(right allocateFreeIPRule) allocateFreeIPRule {
+		return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
+			if t.rules.ips.hasExhaustedCIDR(otherFamily(family)) {
+				return netip.Addr{}, allocator.ErrFull
 			}
-		})
-	}},
+			return right(t, family)
+		}
+	})},
 	{fault.New("dynamic-missing", "Every Service must request a specific cluster IP.",
 		spec.AllocDynamicAssigned, spec.AllocClusterIPAssigned), func(b *book) {
 		freeAddressTaken.In(b).Replace(func(*Transaction, corev1.IPFamily) (netip.Addr, error) { return netip.Addr{}, errors.New("name one") })
@@ -188,23 +185,19 @@ var allocationFaults = []faultEdit{
 	{fault.New("update-keeps-address", "Cluster IPs that an update removes from a Service stay allocated.",
 		spec.AllocExternalNameReleases, spec.AllocDowngradeReleasesSecondary, spec.APITypeChange), func(b *book) { droppedAddressFreed.In(b).Off() }},
 	{fault.New("freed-address-taken-again", "A cluster IP released by an update is reserved again for its previous Service.",
-		spec.AllocFreedStaysFree), func(b *book) {
-		freedAddressReleased.In(b).Replace(func(t *Transaction, ip netip.Addr) {
-			t.rules.onRelease(ip)
-			t.rules.onAllocate(ip, t.owner)
-		})
-	}},
+		spec.AllocFreedStaysFree), freedAddressReleased.Replaced(func(t *Transaction, ip netip.Addr) {
+		t.rules.onRelease(ip)
+		t.rules.onAllocate(ip, t.owner)
+	})},
 	{fault.New("node-port-refusal-frees", "Node ports that an update removes are released even if the update is rejected.",
-		spec.APINodePortRefusedWhole, spec.APIUpdateRefusedWhole, spec.APINodePortInUse), func(b *book) {
-		droppedNodePortFreed.In(b).Wrap(func(right nodePortHook) nodePortHook {
-			return func(t *Transaction, port int) {
-				right(t, port)
-				if !t.dryRun {
-					t.rules.ports.Release(port)
-				}
+		spec.APINodePortRefusedWhole, spec.APIUpdateRefusedWhole, spec.APINodePortInUse), droppedNodePortFreed.Wrapped(func(right nodePortHook) nodePortHook {
+		return func(t *Transaction, port int) {
+			right(t, port)
+			if !t.dryRun {
+				t.rules.ports.Release(port)
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("delete-keeps-address", "Deleting a Service does not release its cluster IPs.",
 		spec.AllocDeleteReleases, spec.AllocDeleteCollectionReleases, spec.AllocIPAddressPerClusterIP),
 		func(b *book) { releasedOnDelete.Find(b, deletedAddressesFreed).Off() }},
@@ -277,18 +270,16 @@ func allocateExtraOnCreate(take func(*Transaction, *corev1.Service) error) func(
 
 // rejectUpdateIf returns an edit that rejects an update if the callback returns an error. It skips updates to or from type ExternalName.
 func rejectUpdateIf(refuse func(*Rules, *corev1.Service) error) func(*book) {
-	return func(b *book) {
-		clearBeforeValidation.In(b).Wrap(func(right updateRule) updateRule {
-			return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
-				if hasClusterIP(old) && hasClusterIP(svc) {
-					if err := refuse(r, svc); err != nil {
-						return nil, err
-					}
+	return clearBeforeValidation.Wrapped(func(right updateRule) updateRule {
+		return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
+			if hasClusterIP(old) && hasClusterIP(svc) {
+				if err := refuse(r, svc); err != nil {
+					return nil, err
 				}
-				return right(r, svc, old, dryRun)
 			}
-		})
-	}
+			return right(r, svc, old, dryRun)
+		}
+	})
 }
 
 // rejectTwoRequestedClusterIPs rejects a new Service that requests a cluster IP in each family, as if they were already allocated.
@@ -305,16 +296,14 @@ func rejectTwoRequestedClusterIPs(b *book) {
 
 // onClusterIPUnavailable returns an edit that replaces the error for an unavailable cluster IP with the callback's result.
 func onClusterIPUnavailable(then func(*Transaction, netip.Addr, error) error) func(*book) {
-	return func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
-			return func(t *Transaction, ip netip.Addr) error {
-				if err := right(t, ip); err != nil {
-					return then(t, ip, err)
-				}
-				return nil
+	return chosenAddressTaken.Wrapped(func(right allocateRequestedIPRule) allocateRequestedIPRule {
+		return func(t *Transaction, ip netip.Addr) error {
+			if err := right(t, ip); err != nil {
+				return then(t, ip, err)
 			}
-		})
-	}
+			return nil
+		}
+	})
 }
 
 func suppressErrorIf(overlooked bool, err error) error {
@@ -325,28 +314,24 @@ func suppressErrorIf(overlooked bool, err error) error {
 }
 
 func ignoreNodePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
-	return func(b *book) {
-		chosenNodePortTaken.In(b).Wrap(func(right allocateNodePortRule) allocateNodePortRule {
-			return func(t *Transaction, port int) error {
-				err := right(t, port)
-				return suppressErrorIf(err != nil && overlooked(t, err), err)
-			}
-		})
-	}
+	return chosenNodePortTaken.Wrapped(func(right allocateNodePortRule) allocateNodePortRule {
+		return func(t *Transaction, port int) error {
+			err := right(t, port)
+			return suppressErrorIf(err != nil && overlooked(t, err), err)
+		}
+	})
 }
 
 // afterAllocatingClusterIP returns an edit that runs the callback for each newly allocated cluster IP, except in a dry run.
 func afterAllocatingClusterIP(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*book) {
-	return func(b *book) {
-		takenAddressHeld.In(b).Wrap(func(right clusterIPHook) clusterIPHook {
-			return func(t *Transaction, ip netip.Addr) {
-				right(t, ip)
-				if !t.dryRun {
-					then(t, ip, t.owner.ResourceVersion != "")
-				}
+	return takenAddressHeld.Wrapped(func(right clusterIPHook) clusterIPHook {
+		return func(t *Transaction, ip netip.Addr) {
+			right(t, ip)
+			if !t.dryRun {
+				then(t, ip, t.owner.ResourceVersion != "")
 			}
-		})
-	}
+		}
+	})
 }
 
 // leakAddressesIf makes the matching rejected requests leak their cluster IPs. A dry run still releases them.
@@ -376,41 +361,36 @@ func (a *addresses) hasExhaustedCIDR(family corev1.IPFamily) bool {
 // cidrAndRequestedIPFaults affect Service CIDRs and requests for specific addresses.
 var cidrAndRequestedIPFaults = []faultEdit{
 	{fault.New("tenth-address-for-dns-only", "Only a Service named kube-dns can request 10.96.0.10.",
-		spec.AllocDNSAddressNotReserved, spec.AllocStaticWholeLowerBand), func(b *book) {
-		clusterIPTaken.In(b).Wrap(func(right allocateClusterIPRule) allocateClusterIPRule {
-			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
-				if chosen == "10.96.0.10" && svc.Name != "kube-dns" {
-					return "", refuseClusterIP(svc, "failed to allocate IP %s: it is reserved for DNS", chosen)
-				}
-				return right(t, svc, family, chosen)
+		spec.AllocDNSAddressNotReserved, spec.AllocStaticWholeLowerBand), clusterIPTaken.Wrapped(func(right allocateClusterIPRule) allocateClusterIPRule {
+		return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
+			if chosen == "10.96.0.10" && svc.Name != "kube-dns" {
+				return "", refuseClusterIP(svc, "failed to allocate IP %s: it is reserved for DNS", chosen)
 			}
-		})
-	}},
+			return right(t, svc, family, chosen)
+		}
+	})},
 	{fault.New("chosen-both-refused", "Creating a dual-stack Service that requests both cluster IPs fails as if they were already allocated.",
 		spec.APIClusterIPsChosen, spec.AllocStaticExact), rejectTwoRequestedClusterIPs},
 	{fault.New("service-cidr-ipv6-poison", "One oversized IPv6 Service CIDR breaks allocation from all IPv6 Service CIDRs.",
-		spec.AllocRangeIPv6Shorter), func(b *book) {
-		rangeDivided.In(b).Wrap(func(right addRangeRule) addRangeRule {
-			return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
-				alloc, err := right(a, name, prefix)
-				if err != nil {
-					a.ranges = slices.DeleteFunc(a.ranges, func(r serviceRange) bool { return r.Prefix().Addr().Is6() == prefix.Addr().Is6() })
-				}
+		spec.AllocRangeIPv6Shorter), rangeDivided.Wrapped(func(right addRangeRule) addRangeRule {
+		return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
+			alloc, err := right(a, name, prefix)
+			if err != nil {
+				a.ranges = slices.DeleteFunc(a.ranges, func(r serviceRange) bool { return r.Prefix().Addr().Is6() == prefix.Addr().Is6() })
+			}
+			return alloc, err
+		}
+	})},
+	{fault.New("service-cidr-one-pool", "Only the default ServiceCIDR is divided into bands.",
+		spec.AllocServiceCIDROwnBands), rangeDivided.Wrapped(func(right addRangeRule) addRangeRule {
+		return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
+			alloc, err := right(a, name, prefix)
+			if err != nil || name == DefaultRange {
 				return alloc, err
 			}
-		})
-	}},
-	{fault.New("service-cidr-one-pool", "Only the default ServiceCIDR is divided into bands.", spec.AllocServiceCIDROwnBands), func(b *book) {
-		rangeDivided.In(b).Wrap(func(right addRangeRule) addRangeRule {
-			return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
-				alloc, err := right(a, name, prefix)
-				if err != nil || name == DefaultRange {
-					return alloc, err
-				}
-				return banded.New(prefix, banded.Options{Faults: fault.Of(fault.Named("one-pool"))})
-			}
-		})
-	}},
+			return banded.New(prefix, banded.Options{Faults: fault.Of(fault.Named("one-pool"))})
+		}
+	})},
 	{fault.New("service-cidr-overlap", "Overlapping ServiceCIDRs do not see each other's allocations.",
 		spec.AllocServiceCIDROverlapUnique), func(b *book) {
 		chosenAddressTakenInEveryRange.In(b).Replace(func(a *addresses, ip netip.Addr) error {
@@ -428,18 +408,16 @@ var cidrAndRequestedIPFaults = []faultEdit{
 		otherRangesTakeIt.In(b).Off()
 	}},
 	{fault.New("service-cidr-gone-frees", "Removing a ServiceCIDR releases cluster IPs that Services still use.",
-		spec.AllocOutOfRangeKept), func(b *book) {
-		removedRangeGivesNothing.In(b).Wrap(func(right removeRangeRule) removeRangeRule {
-			return func(a *addresses, name string) {
-				for _, r := range a.ranges {
-					if r.name == name {
-						maps.DeleteFunc(a.inUse, func(ip netip.Addr, _ use) bool { return r.Prefix().Contains(ip) })
-					}
+		spec.AllocOutOfRangeKept), removedRangeGivesNothing.Wrapped(func(right removeRangeRule) removeRangeRule {
+		return func(a *addresses, name string) {
+			for _, r := range a.ranges {
+				if r.name == name {
+					maps.DeleteFunc(a.inUse, func(ip netip.Addr, _ use) bool { return r.Prefix().Contains(ip) })
 				}
-				right(a, name)
 			}
-		})
-	}},
+			right(a, name)
+		}
+	})},
 	{fault.New("no-range-keeps-address", "A create that is rejected because the only ServiceCIDR is terminating leaks a cluster IP.",
 		spec.AllocRefusedCreateLeaksNothing), func(b *book) {
 		var removed []serviceRange

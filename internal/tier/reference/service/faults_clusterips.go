@@ -51,17 +51,16 @@ var clusterIPFaults = []faultEdit{
 			svc.Spec.ClusterIPs = svc.Spec.ClusterIPs[:1]
 		}
 	})},
-	{fault.New("cluster-ips-empty-entry", "An empty entry of clusterIPs is stored.", spec.APIClusterIPsEmptyEntry), func(b *book) {
-		addressBeforeCreate.In(b).Wrap(func(right createRule) createRule {
-			return func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error) {
-				if blank := []string{""}; slices.Equal(svc.Spec.ClusterIPs, blank) {
-					svc.Spec.ClusterIPs = nil
-					defer func() { svc.Spec.ClusterIPs = blank }()
-				}
-				return right(r, svc, dryRun)
+	{fault.New("cluster-ips-empty-entry", "An empty entry of clusterIPs is stored.",
+		spec.APIClusterIPsEmptyEntry), addressBeforeCreate.Wrapped(func(right createRule) createRule {
+		return func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error) {
+			if blank := []string{""}; slices.Equal(svc.Spec.ClusterIPs, blank) {
+				svc.Spec.ClusterIPs = nil
+				defer func() { svc.Spec.ClusterIPs = blank }()
 			}
-		})
-	}},
+			return right(r, svc, dryRun)
+		}
+	})},
 
 	{fault.New("cluster-ip-not-kept", "Cluster IPs that an update omits are not preserved.",
 		spec.APIClusterIPKept, spec.AllocWellKnownStays, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, clusterIPsKept).Off() }},
@@ -71,40 +70,36 @@ var clusterIPFaults = []faultEdit{
 
 	{fault.New("cluster-ip-not-assigned", "A Service gets a cluster IP only if the client requests a specific one.",
 		spec.APIClusterIPAssigned, spec.APITypeClusterIP, spec.APITypeNodePort, spec.APITypeLoadBalancer, spec.APIClusterIPFromExternalName,
-		spec.AllocDynamicAssigned, spec.AllocConcurrentDynamic), func(b *book) {
-		addressPerFamily.In(b).Wrap(func(right allocating) allocating {
-			return func(t *Transaction, svc, old *corev1.Service) error {
-				if len(svc.Spec.ClusterIPs) == 0 {
-					return nil
-				}
-				return right(t, svc, old)
+		spec.AllocDynamicAssigned, spec.AllocConcurrentDynamic), addressPerFamily.Wrapped(func(right allocating) allocating {
+		return func(t *Transaction, svc, old *corev1.Service) error {
+			if len(svc.Spec.ClusterIPs) == 0 {
+				return nil
 			}
-		})
-	}},
+			return right(t, svc, old)
+		}
+	})},
 	{fault.New("headless-assigned", "A headless Service is assigned a cluster IP like any other.",
-		spec.APIClusterIPNone, spec.APIClusterIPsAssigned, spec.APIClusterIPFromExternalName, spec.APITypeChangeHeadless), func(b *book) {
-		addressPerFamily.In(b).Wrap(func(right allocating) allocating {
-			return func(t *Transaction, svc, old *corev1.Service) error {
-				if isHeadless(svc) {
-					svc.Spec.ClusterIP, svc.Spec.ClusterIPs = "", nil
-				}
-				return right(t, svc, old)
+		spec.APIClusterIPNone, spec.APIClusterIPsAssigned, spec.APIClusterIPFromExternalName,
+		spec.APITypeChangeHeadless), addressPerFamily.Wrapped(func(right allocating) allocating {
+		return func(t *Transaction, svc, old *corev1.Service) error {
+			if isHeadless(svc) {
+				svc.Spec.ClusterIP, svc.Spec.ClusterIPs = "", nil
 			}
-		})
-	}},
+			return right(t, svc, old)
+		}
+	})},
 	{fault.New("cluster-ip-replaced", "An unavailable cluster IP is replaced with a different one.",
 		spec.APIClusterIPOutOfRange, spec.APIClusterIPInUse, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIDualStackUpgradeRefused,
-		spec.AllocDuplicateRefused, spec.AllocStaticExact, spec.AllocStaticOutOfRange), func(b *book) {
-		clusterIPTaken.In(b).Wrap(func(right allocateClusterIPRule) allocateClusterIPRule {
-			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
-				ip, err := right(t, svc, family, chosen)
-				if err != nil && chosen != "" {
-					return right(t, svc, family, "")
-				}
-				return ip, err
+		spec.AllocDuplicateRefused, spec.AllocStaticExact,
+		spec.AllocStaticOutOfRange), clusterIPTaken.Wrapped(func(right allocateClusterIPRule) allocateClusterIPRule {
+		return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
+			ip, err := right(t, svc, family, chosen)
+			if err != nil && chosen != "" {
+				return right(t, svc, family, "")
 			}
-		})
-	}},
+			return ip, err
+		}
+	})},
 	{fault.New("cluster-ip-ignored", "A requested cluster IP is ignored and a different one is allocated.",
 		spec.APIClusterIPChosen, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIClusterIPsFromClusterIP, spec.APIDualStackUpgrade, spec.APIClusterIPInUse),
 		func(b *book) {
@@ -120,28 +115,24 @@ var clusterIPFaults = []faultEdit{
 	}},
 
 	{fault.New("balancer-affinity-server-error", "An unknown sessionAffinity of a LoadBalancer Service causes a server error instead of failing validation.",
-		spec.APISessionAffinityValues), func(b *book) {
-		addressPerFamily.In(b).Wrap(func(right allocating) allocating {
-			return func(t *Transaction, svc, old *corev1.Service) error {
-				if a := svc.Spec.SessionAffinity; svc.Spec.Type == corev1.ServiceTypeLoadBalancer && a != corev1.ServiceAffinityNone && a != corev1.ServiceAffinityClientIP {
-					return apierrors.NewInternalError(errors.New("unknown session affinity"))
-				}
-				return right(t, svc, old)
+		spec.APISessionAffinityValues), addressPerFamily.Wrapped(func(right allocating) allocating {
+		return func(t *Transaction, svc, old *corev1.Service) error {
+			if a := svc.Spec.SessionAffinity; svc.Spec.Type == corev1.ServiceTypeLoadBalancer && a != corev1.ServiceAffinityNone && a != corev1.ServiceAffinityClientIP {
+				return apierrors.NewInternalError(errors.New("unknown session affinity"))
 			}
-		})
-	}},
+			return right(t, svc, old)
+		}
+	})},
 	{fault.New("type-change-not-held", "The cluster IP assigned by a change from ExternalName is not reserved.",
-		spec.APITypeChangeHoldsClusterIP, spec.AllocUpdateToClusterIP), func(b *book) {
-		addressChanges.Find(b, fromAliasGetsClusterIPs).Wrap(func(right allocating) allocating {
-			return func(t *Transaction, svc, old *corev1.Service) error {
-				err := right(t, svc, old)
-				if !hasClusterIP(old) {
-					t.freedIPs = append(t.freedIPs, t.takenIPs...)
-				}
-				return err
+		spec.APITypeChangeHoldsClusterIP, spec.AllocUpdateToClusterIP), addressChanges.Wrapped(fromAliasGetsClusterIPs, func(right allocating) allocating {
+		return func(t *Transaction, svc, old *corev1.Service) error {
+			err := right(t, svc, old)
+			if !hasClusterIP(old) {
+				t.freedIPs = append(t.freedIPs, t.takenIPs...)
 			}
-		})
-	}},
+			return err
+		}
+	})},
 	{fault.New("type-change-leaks-cluster-ips", "A change to ExternalName clears the cluster IPs but does not release them.",
 		spec.APITypeChange, spec.APIClusterIPCleared, spec.AllocExternalNameReleases), func(b *book) { addressChanges.Find(b, toAliasFreesClusterIPs).Off() }},
 	{fault.New("dual-stack-upgrade-no-address", "Converting a Service to dual-stack adds the IP family but no cluster IP.",
@@ -253,67 +244,59 @@ var ipFamilyFaults = []faultEdit{
 	{fault.New("ip-family-policy-reset", "An update that omits ipFamilyPolicy makes the Service single-stack.",
 		spec.APIIPFamilyPolicyKept), func(b *book) { policyDefaults.Find(b, policyKept).Off() }},
 	{fault.New("dual-stack-by-default", "ipFamilyPolicy defaults to PreferDualStack.",
-		spec.APIIPFamilyPolicyDefault, spec.APIIPFamiliesDefault), func(b *book) {
-		policyDefaults.Find(b, policyDefault).Replace(defaultPolicyOf(corev1.IPFamilyPolicyPreferDualStack))
-	}},
+		spec.APIIPFamilyPolicyDefault, spec.APIIPFamiliesDefault), policyDefaults.Replaced(policyDefault, defaultPolicyOf(corev1.IPFamilyPolicyPreferDualStack))},
 	{fault.New("ip-family-policy-not-validated", "ipFamilyPolicy accepts any string.",
 		spec.APIIPFamilyPolicyValues), func(b *book) { clusterIPChecks.Find(b, policyKnown).Off() }},
 	{fault.New("prefer-dual-stack-unknown", "ipFamilyPolicy PreferDualStack is not recognized.",
-		spec.APIIPFamilyPolicyValues, spec.APIPreferDualStack, spec.APIPreferDualStackOnSingleStack), func(b *book) {
-		clusterIPChecks.Find(b, policyKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack {
-				return unknownPolicy(svc)
-			}
-			return nil
-		}))
-	}},
+		spec.APIIPFamilyPolicyValues, spec.APIPreferDualStack,
+		spec.APIPreferDualStackOnSingleStack), clusterIPChecks.Wrapped(policyKnown, withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack {
+			return unknownPolicy(svc)
+		}
+		return nil
+	}))},
 
 	{fault.New("dual-stack-removal-ignored", "An update that removes or changes the secondary IP family or cluster IP of a dual-stack Service is accepted and ignored.",
-		spec.APIIPFamiliesRemovalNeedsSingleStack, spec.APIClusterIPsSecondaryImmutable), func(b *book) {
-		familyChecks.Find(b, dualStackKeepsSecondary).Wrap(func(right checking) checking {
-			return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
-				if old != nil && policyOf(svc) != corev1.IPFamilyPolicySingleStack && len(old.Spec.IPFamilies) == 2 {
-					svc.Spec.ClusterIPs, svc.Spec.IPFamilies = slices.Clone(old.Spec.ClusterIPs), slices.Clone(old.Spec.IPFamilies)
-				}
-				return right(r, svc, old)
+		spec.APIIPFamiliesRemovalNeedsSingleStack,
+		spec.APIClusterIPsSecondaryImmutable), familyChecks.Wrapped(dualStackKeepsSecondary, func(right checking) checking {
+		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
+			if old != nil && policyOf(svc) != corev1.IPFamilyPolicySingleStack && len(old.Spec.IPFamilies) == 2 {
+				svc.Spec.ClusterIPs, svc.Spec.IPFamilies = slices.Clone(old.Spec.ClusterIPs), slices.Clone(old.Spec.IPFamilies)
 			}
-		})
-	}},
+			return right(r, svc, old)
+		}
+	})},
 	{fault.New("ip-family-policy-ignored", "A second IP family or cluster IP is accepted with SingleStack.",
 		spec.APIClusterIPsPolicy, spec.APIIPFamiliesPolicy, spec.APIIPFamiliesSecondaryNeedsPolicy),
 		func(b *book) { familyChecks.Find(b, singleStackHasOneFamily).Off() }},
 	{fault.New("cluster-ip-other-family", "A cluster IP from an IP family that is not configured in the cluster is ignored.",
-		spec.APIClusterIPOutOfRange), func(b *book) {
-		familiesFollowAddresses.In(b).Wrap(func(right inferFamiliesRule) inferFamiliesRule {
-			return func(r *Rules, svc *corev1.Service) field.ErrorList {
-				known := len(svc.Spec.IPFamilies)
-				for known < len(svc.Spec.ClusterIPs) && r.supportsFamilyOf(svc.Spec.ClusterIPs[known]) {
-					known++
-				}
-				if isHeadless(svc) || known >= len(svc.Spec.ClusterIPs) {
-					return right(r, svc)
-				}
-				svc.Spec.ClusterIPs = svc.Spec.ClusterIPs[:known]
-				errs := right(r, svc)
-				svc.Spec.ClusterIP, svc.Spec.ClusterIPs = "", nil
-				return errs
+		spec.APIClusterIPOutOfRange), familiesFollowAddresses.Wrapped(func(right inferFamiliesRule) inferFamiliesRule {
+		return func(r *Rules, svc *corev1.Service) field.ErrorList {
+			known := len(svc.Spec.IPFamilies)
+			for known < len(svc.Spec.ClusterIPs) && r.supportsFamilyOf(svc.Spec.ClusterIPs[known]) {
+				known++
 			}
-		})
-	}},
+			if isHeadless(svc) || known >= len(svc.Spec.ClusterIPs) {
+				return right(r, svc)
+			}
+			svc.Spec.ClusterIPs = svc.Spec.ClusterIPs[:known]
+			errs := right(r, svc)
+			svc.Spec.ClusterIP, svc.Spec.ClusterIPs = "", nil
+			return errs
+		}
+	})},
 	{fault.New("cluster-ips-family-not-inferred", "ipFamilies is not inferred from the requested cluster IPs.",
 		spec.APIClusterIPsMatchFamilies, spec.APIIPFamilyPolicyKept), func(b *book) { familiesFollowAddresses.In(b).Off() }},
 	{fault.New("ip-families-reordered", "The requested IP families are reordered to match the cluster's order.",
-		spec.APIIPFamiliesChosen, spec.APIClusterIPsOnePerFamily), func(b *book) {
-		familiesFollowAddresses.In(b).Wrap(func(right inferFamiliesRule) inferFamiliesRule {
-			return func(r *Rules, svc *corev1.Service) field.ErrorList {
-				errs := right(r, svc)
-				if len(svc.Spec.IPFamilies) == 2 && svc.Spec.IPFamilies[0] != r.families[0] {
-					slices.Reverse(svc.Spec.IPFamilies)
-				}
-				return errs
+		spec.APIIPFamiliesChosen, spec.APIClusterIPsOnePerFamily), familiesFollowAddresses.Wrapped(func(right inferFamiliesRule) inferFamiliesRule {
+		return func(r *Rules, svc *corev1.Service) field.ErrorList {
+			errs := right(r, svc)
+			if len(svc.Spec.IPFamilies) == 2 && svc.Spec.IPFamilies[0] != r.families[0] {
+				slices.Reverse(svc.Spec.IPFamilies)
 			}
-		})
-	}},
+			return errs
+		}
+	})},
 	{fault.New("require-dual-stack-as-prefer", "RequireDualStack is treated as PreferDualStack on a single-stack cluster.",
 		spec.APIRequireDualStackOnSingleStack), func(b *book) { configuredChecks.Find(b, dualStackConfigured).Off() }},
 	{fault.New("prefer-dual-stack-refused", "PreferDualStack is rejected on a single-stack cluster.",
@@ -326,9 +309,8 @@ var ipFamilyFaults = []faultEdit{
 		}))
 	}},
 	{fault.New("ip-families-default-last", "The last configured Service CIDR determines the default IP family.",
-		spec.APIIPFamiliesDefault, spec.APIHeadlessFamilies, spec.APIHeadlessSelectorlessFamilies, spec.APISingleStack), func(b *book) {
-		familyDefault.In(b).Replace(func(r *Rules) corev1.IPFamily { return r.families[len(r.families)-1] })
-	}},
+		spec.APIIPFamiliesDefault, spec.APIHeadlessFamilies, spec.APIHeadlessSelectorlessFamilies,
+		spec.APISingleStack), familyDefault.Replaced(func(r *Rules) corev1.IPFamily { return r.families[len(r.families)-1] })},
 	{fault.New("dual-stack-not-completed", "A dual-stack Service gets only the IP families that it specifies.",
 		spec.APIPreferDualStack, spec.APIRequireDualStack, spec.APIDualStackCompletesFamilies, spec.APIDualStackUpgrade, spec.APIIPFamiliesDefault,
 		spec.APIHeadlessSelectorlessFamilies), func(b *book) { policyGetsBoth.In(b).Replace(alwaysFalse) }},
@@ -336,14 +318,12 @@ var ipFamilyFaults = []faultEdit{
 		spec.APISingleStack, spec.APIIPFamiliesDefault), func(b *book) { policyGetsBoth.In(b).Replace(alwaysTrue) }},
 
 	{fault.New("dual-stack-policy-fixed", "A dual-stack Service cannot change to the other dual-stack policy.",
-		spec.APIDualStackPolicyChange), func(b *book) {
-		updateChecks.Find(b, primaryFamilyImmutable).Wrap(withExtraValidation(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
-			if keepsFamilies(svc, old) && policyOf(svc) != policyOf(old) && len(old.Spec.IPFamilies) == 2 && len(svc.Spec.IPFamilies) == 2 {
-				return field.ErrorList{field.Invalid(ipFamilyPolicyPath, policyOf(svc), "may not change once set")}
-			}
-			return nil
-		}))
-	}},
+		spec.APIDualStackPolicyChange), updateChecks.Wrapped(primaryFamilyImmutable, withExtraValidation(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+		if keepsFamilies(svc, old) && policyOf(svc) != policyOf(old) && len(old.Spec.IPFamilies) == 2 && len(svc.Spec.IPFamilies) == 2 {
+			return field.ErrorList{field.Invalid(ipFamilyPolicyPath, policyOf(svc), "may not change once set")}
+		}
+		return nil
+	}))},
 	{fault.New("headless-families-mutable", "ipFamilies is mutable on a headless Service, and resets to the default if an update omits it.",
 		spec.APIHeadlessPrimaryFamilyImmutable), func(b *book) {
 		keptOnUpdate.Find(b, headlessFamiliesKept).Off()

@@ -43,16 +43,14 @@ var externalIPFaults = []faultEdit{
 
 // rejectExternalIPsIf returns an edit that runs an additional validator on each external IP.
 func rejectExternalIPsIf(faulty validateExternalIPRule) func(*book) {
-	return func(b *book) {
-		externalIPReachable.In(b).Wrap(func(right validateExternalIPRule) validateExternalIPRule {
-			return func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
-				if errs := faulty(r, svc, i, ip); len(errs) > 0 {
-					return errs
-				}
-				return right(r, svc, i, ip)
+	return externalIPReachable.Wrapped(func(right validateExternalIPRule) validateExternalIPRule {
+		return func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
+			if errs := faulty(r, svc, i, ip); len(errs) > 0 {
+				return errs
 			}
-		})
-	}
+			return right(r, svc, i, ip)
+		}
+	})
 }
 
 func (r *Rules) isClusterIPAllocated(ip netip.Addr) bool {
@@ -70,38 +68,33 @@ var trafficPolicyFaults = []faultEdit{
 		serviceChecks.Find(b, externalPolicyForExternalTraffic).Off()
 	}},
 	{fault.New("external-policy-by-type", "Setting externalIPs does not cause externalTrafficPolicy to be defaulted.",
-		spec.APIExternalTrafficPolicyDefault), func(b *book) {
-		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(hasNodePorts))
-	}},
+		spec.APIExternalTrafficPolicyDefault), serviceDefaults.Replaced(externalPolicyDefault, defaultExternalPolicyOf(hasNodePorts))},
 	{fault.New("external-policy-default-local", "externalTrafficPolicy defaults to Local on a NodePort Service.",
-		spec.APIExternalTrafficPolicyDefaultNodePort, spec.APIExternalTrafficPolicyDefault), func(b *book) {
-		serviceDefaults.Find(b, externalPolicyDefault).Replace(func(svc *corev1.Service) {
-			if svc.Spec.Type == corev1.ServiceTypeNodePort && svc.Spec.ExternalTrafficPolicy == "" {
-				svc.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal
-			}
-			defaultExternalPolicyOf(isExternallyAccessible)(svc)
-		})
-	}},
+		spec.APIExternalTrafficPolicyDefaultNodePort,
+		spec.APIExternalTrafficPolicyDefault), serviceDefaults.Replaced(externalPolicyDefault, func(svc *corev1.Service) {
+		if svc.Spec.Type == corev1.ServiceTypeNodePort && svc.Spec.ExternalTrafficPolicy == "" {
+			svc.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal
+		}
+		defaultExternalPolicyOf(isExternallyAccessible)(svc)
+	})},
 	{fault.New("external-policy-not-cleared", "externalTrafficPolicy is not cleared when a Service stops being externally accessible.",
 		spec.APIExternalTrafficPolicyCleared), func(b *book) { clearedOnUpdate.Find(b, externalPolicyCleared).Off() }},
 	{fault.New("external-policy-anywhere", "externalTrafficPolicy is accepted on Services that are not externally accessible.",
 		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) { serviceChecks.Find(b, externalPolicyForExternalTraffic).Off() }},
-	{fault.New("external-policy-cluster-only", "externalTrafficPolicy Local is rejected.", spec.APIExternalTrafficPolicyValues), func(b *book) {
-		serviceChecks.Find(b, externalPolicyKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if isExternallyAccessible(svc) && isExternallyLocal(svc) {
-				return unknownExternalPolicy(svc)
-			}
-			return nil
-		}))
-	}},
-	{fault.New("external-policy-unchecked", "externalTrafficPolicy accepts any string.", spec.APIExternalTrafficPolicyValues), func(b *book) {
-		serviceChecks.Find(b, externalPolicyKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if isExternallyAccessible(svc) && svc.Spec.ExternalTrafficPolicy == "" {
-				return field.ErrorList{field.Required(externalTrafficPolicyPath, "")}
-			}
-			return nil
-		})
-	}},
+	{fault.New("external-policy-cluster-only", "externalTrafficPolicy Local is rejected.",
+		spec.APIExternalTrafficPolicyValues), serviceChecks.Wrapped(externalPolicyKnown, withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if isExternallyAccessible(svc) && isExternallyLocal(svc) {
+			return unknownExternalPolicy(svc)
+		}
+		return nil
+	}))},
+	{fault.New("external-policy-unchecked", "externalTrafficPolicy accepts any string.",
+		spec.APIExternalTrafficPolicyValues), serviceChecks.Replaced(externalPolicyKnown, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if isExternallyAccessible(svc) && svc.Spec.ExternalTrafficPolicy == "" {
+			return field.ErrorList{field.Required(externalTrafficPolicyPath, "")}
+		}
+		return nil
+	})},
 
 	{fault.New("internal-policy-on-alias", "An ExternalName Service has an internalTrafficPolicy.",
 		spec.APIInternalTrafficPolicyExternalName), func(b *book) {
@@ -112,17 +105,16 @@ var trafficPolicyFaults = []faultEdit{
 		})
 		appliedOnRead.Find(b, internalPolicyHidden).Off()
 	}},
-	{fault.New("internal-policy-default-local", "internalTrafficPolicy is Local by default.", spec.APIInternalTrafficPolicyDefault), func(b *book) {
-		serviceDefaults.Find(b, internalPolicyDefault).Wrap(func(right defaulting) defaulting {
-			return func(svc *corev1.Service) {
-				named := svc.Spec.InternalTrafficPolicy
-				right(svc)
-				if named != svc.Spec.InternalTrafficPolicy {
-					svc.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
-				}
+	{fault.New("internal-policy-default-local", "internalTrafficPolicy is Local by default.",
+		spec.APIInternalTrafficPolicyDefault), serviceDefaults.Wrapped(internalPolicyDefault, func(right defaulting) defaulting {
+		return func(svc *corev1.Service) {
+			named := svc.Spec.InternalTrafficPolicy
+			right(svc)
+			if named != svc.Spec.InternalTrafficPolicy {
+				svc.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("policies-coupled", "externalTrafficPolicy sets internalTrafficPolicy as well.", spec.APITrafficPoliciesIndependent, spec.ProxyPoliciesIndependent), func(b *book) {
 		serviceDefaults.InsertAfter(b, internalPolicyDefault, func(svc *corev1.Service) {
 			if policy := svc.Spec.ExternalTrafficPolicy; policy != "" {
@@ -130,14 +122,13 @@ var trafficPolicyFaults = []faultEdit{
 			}
 		})
 	}},
-	{fault.New("internal-policy-cluster-only", "internalTrafficPolicy Local is rejected.", spec.APIInternalTrafficPolicyValues), func(b *book) {
-		serviceChecks.Find(b, internalPolicyKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if policy := svc.Spec.InternalTrafficPolicy; policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal {
-				return unknownInternalPolicy(svc)
-			}
-			return nil
-		}))
-	}},
+	{fault.New("internal-policy-cluster-only", "internalTrafficPolicy Local is rejected.",
+		spec.APIInternalTrafficPolicyValues), serviceChecks.Wrapped(internalPolicyKnown, withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if policy := svc.Spec.InternalTrafficPolicy; policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal {
+			return unknownInternalPolicy(svc)
+		}
+		return nil
+	}))},
 	{fault.New("internal-policy-unchecked", "internalTrafficPolicy accepts any string.",
 		spec.APIInternalTrafficPolicyValues), func(b *book) { serviceChecks.Find(b, internalPolicyKnown).Off() }},
 
@@ -151,21 +142,17 @@ var trafficPolicyFaults = []faultEdit{
 }
 
 func rejectTrafficDistributions(unknown ...string) func(*book) {
-	return func(b *book) {
-		distributions.In(b).Wrap(func(right func(*Rules) []string) func(*Rules) []string {
-			return func(r *Rules) []string {
-				return slices.DeleteFunc(right(r), func(s string) bool { return slices.Contains(unknown, s) })
-			}
-		})
-	}
+	return distributions.Wrapped(func(right func(*Rules) []string) func(*Rules) []string {
+		return func(r *Rules) []string {
+			return slices.DeleteFunc(right(r), func(s string) bool { return slices.Contains(unknown, s) })
+		}
+	})
 }
 
 // loadBalancerFaults affect the fields of LoadBalancer Services.
 var loadBalancerFaults = []faultEdit{
 	{fault.New("balancer-node-ports-off", "allocateLoadBalancerNodePorts is false by default.",
-		spec.APILoadBalancerNodePortsDefault), func(b *book) {
-		serviceDefaults.Find(b, balancerNodePortsDefault).Replace(defaultBalancerNodePortsOf(false))
-	}},
+		spec.APILoadBalancerNodePortsDefault), serviceDefaults.Replaced(balancerNodePortsDefault, defaultBalancerNodePortsOf(false))},
 	{fault.New("balancer-node-ports-not-cleared", "A type change does not clear allocateLoadBalancerNodePorts.",
 		spec.APILoadBalancerNodePortsCleared, spec.APITypeChange), func(b *book) { clearedOnUpdate.Find(b, balancerNodePortsCleared).Off() }},
 	{fault.New("balancer-node-ports-any-type", "allocateLoadBalancerNodePorts is accepted on every type.",
@@ -188,14 +175,13 @@ var loadBalancerFaults = []faultEdit{
 		}))
 		serviceChecks.Find(b, balancerClassSyntax).Wrap(skipValidationIf(hasUnprefixedLoadBalancerClass))
 	}},
-	{fault.New("balancer-class-create-only", "loadBalancerClass can be set on create only.", spec.APILoadBalancerClassWhenSet), func(b *book) {
-		updateChecks.Find(b, balancerClassImmutable).Wrap(withExtraValidation(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
-			if !isLoadBalancer(old) && svc.Spec.LoadBalancerClass != nil {
-				return field.ErrorList{field.Invalid(loadBalancerClassPath, svc.Spec.LoadBalancerClass, "may be set on create only")}
-			}
-			return nil
-		}))
-	}},
+	{fault.New("balancer-class-create-only", "loadBalancerClass can be set on create only.",
+		spec.APILoadBalancerClassWhenSet), updateChecks.Wrapped(balancerClassImmutable, withExtraValidation(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+		if !isLoadBalancer(old) && svc.Spec.LoadBalancerClass != nil {
+			return field.ErrorList{field.Invalid(loadBalancerClassPath, svc.Spec.LoadBalancerClass, "may be set on create only")}
+		}
+		return nil
+	}))},
 	{fault.New("balancer-class-late", "loadBalancerClass can be added to an existing LoadBalancer Service.",
 		spec.APILoadBalancerClassWhenSet), func(b *book) {
 		updateChecks.Find(b, balancerClassImmutable).Wrap(skipValidationIf(func(_, old *corev1.Service) bool { return old.Spec.LoadBalancerClass == nil }))

@@ -19,20 +19,18 @@ const raceWindow, staleCacheDuration = 3 * time.Millisecond, 60 * time.Milliseco
 // concurrencyFaults simulate races and stale caches that only concurrent clients notice. Each API server has its own fault state.
 var concurrencyFaults = []faultEdit{
 	{fault.New("update-takes-late", "An update checks that a requested cluster IP is free, then allocates it later without rechecking.",
-		spec.AllocHistoryExplained, spec.AllocUnique), func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
-			return func(t *Transaction, ip netip.Addr) error {
-				err := right(t, ip)
-				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
-					return err
-				}
-				t.rules.ips.release(ip)
-				t.rules.yieldToNextWrite()
-				_ = t.rules.ips.allocate(ip) // another Service may have taken the address in the meantime
-				return nil
+		spec.AllocHistoryExplained, spec.AllocUnique), chosenAddressTaken.Wrapped(func(right allocateRequestedIPRule) allocateRequestedIPRule {
+		return func(t *Transaction, ip netip.Addr) error {
+			err := right(t, ip)
+			if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
+				return err
 			}
-		})
-	}},
+			t.rules.ips.release(ip)
+			t.rules.yieldToNextWrite()
+			_ = t.rules.ips.allocate(ip) // another Service may have taken the address in the meantime
+			return nil
+		}
+	})},
 	{fault.New("refusal-cached", "After finding a cluster IP in use, an API server briefly keeps rejecting it without rechecking.",
 		spec.AllocHistoryExplained), func(b *book) {
 		found := map[netip.Addr]time.Time{} // when each address was last found in use
@@ -65,25 +63,21 @@ var concurrencyFaults = []faultEdit{
 		})
 	}},
 	{fault.New("address-freed-twice", "An update releases a cluster IP twice, even if another Service has claimed it in between.",
-		spec.AllocUpdateFreesOwn), func(b *book) {
-		freedAddressReleased.In(b).Wrap(func(right clusterIPHook) clusterIPHook {
-			return func(t *Transaction, ip netip.Addr) {
-				right(t, ip)
-				t.rules.yieldToNextWrite()
-				right(t, ip)
-			}
-		})
-	}},
+		spec.AllocUpdateFreesOwn), freedAddressReleased.Wrapped(func(right clusterIPHook) clusterIPHook {
+		return func(t *Transaction, ip netip.Addr) {
+			right(t, ip)
+			t.rules.yieldToNextWrite()
+			right(t, ip)
+		}
+	})},
 	{fault.New("dropped-node-port-freed-twice", "An update releases a node port twice, even if another Service has claimed it in between.",
-		spec.AllocUpdateFreesOwn), func(b *book) {
-		freedNodePortReleased.In(b).Wrap(func(right nodePortHook) nodePortHook {
-			return func(t *Transaction, port int) {
-				right(t, port)
-				t.rules.yieldToNextWrite()
-				right(t, port)
-			}
-		})
-	}},
+		spec.AllocUpdateFreesOwn), freedNodePortReleased.Wrapped(func(right nodePortHook) nodePortHook {
+		return func(t *Transaction, port int) {
+			right(t, port)
+			t.rules.yieldToNextWrite()
+			right(t, port)
+		}
+	})},
 	{fault.New("last-finalizer-frees-twice", "Removing the last finalizer releases a Service's allocations twice, even if another Service has claimed them in between.",
 		spec.AllocUpdateFreesOwn), func(b *book) {
 		for _, freed := range releasedOnDelete.In(b) {
@@ -99,31 +93,27 @@ var concurrencyFaults = []faultEdit{
 		}
 	}},
 	{fault.New("node-port-taken-late", "An update checks that a requested node port is free, then allocates it later without rechecking.",
-		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
-		chosenNodePortTaken.In(b).Wrap(func(right allocateNodePortRule) allocateNodePortRule {
-			return func(t *Transaction, port int) error {
-				err := right(t, port)
-				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
-					return err
-				}
-				t.rules.ports.Release(port)
-				t.rules.yieldToNextWrite()
-				_ = t.rules.ports.Allocate(port) // another Service may have taken the port in the meantime
-				return nil
+		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), chosenNodePortTaken.Wrapped(func(right allocateNodePortRule) allocateNodePortRule {
+		return func(t *Transaction, port int) error {
+			err := right(t, port)
+			if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
+				return err
 			}
-		})
-	}},
+			t.rules.ports.Release(port)
+			t.rules.yieldToNextWrite()
+			_ = t.rules.ports.Allocate(port) // another Service may have taken the port in the meantime
+			return nil
+		}
+	})},
 	{fault.New("node-port-freed-twice", "A delete releases node ports twice, even if another Service has claimed them in between.",
-		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
-		releasedOnDelete.Find(b, deletedNodePortsFreed).Wrap(func(right releaseRule) releaseRule {
-			return func(r *Rules, svc *corev1.Service) {
-				right(r, svc)
-				for _, port := range nodePortsHeld(svc) {
-					r.runAfterRaceWindow(func() { r.ports.Release(port) })
-				}
+		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), releasedOnDelete.Wrapped(deletedNodePortsFreed, func(right releaseRule) releaseRule {
+		return func(r *Rules, svc *corev1.Service) {
+			right(r, svc)
+			for _, port := range nodePortsHeld(svc) {
+				r.runAfterRaceWindow(func() { r.ports.Release(port) })
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("node-port-refusal-cached", "After finding a node port in use, an API server rejects it once more without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortOwner), func(b *book) {
 		found := map[int]bool{} // node ports that were in use when they were last requested

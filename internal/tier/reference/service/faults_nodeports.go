@@ -22,17 +22,15 @@ var nodePortFaults = []faultEdit{
 		spec.APINodePortKept, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, nodePortsKept).Off() }},
 
 	{fault.New("moved-node-port-kept", "An update that leaves a nodePort blank gets the previous one back, even if it gives that to another port.",
-		spec.APINodePortChanged, spec.APINodePortAssigned), func(b *book) {
-		keptOnUpdate.Find(b, nodePortsKept).Wrap(func(right adjusting) adjusting {
-			return func(r *Rules, svc, old *corev1.Service) {
-				for i := range svc.Spec.Ports {
-					one := *svc
-					one.Spec.Ports = svc.Spec.Ports[i : i+1]
-					right(r, &one, old)
-				}
+		spec.APINodePortChanged, spec.APINodePortAssigned), keptOnUpdate.Wrapped(nodePortsKept, func(right adjusting) adjusting {
+		return func(r *Rules, svc, old *corev1.Service) {
+			for i := range svc.Spec.Ports {
+				one := *svc
+				one.Spec.Ports = svc.Spec.Ports[i : i+1]
+				right(r, &one, old)
 			}
-		})
-	}},
+		}
+	})},
 	{fault.New("type-change-new-node-ports", "A change between NodePort and LoadBalancer assigns new node ports.",
 		spec.APITypeChange), clearNodePortsIf(func(_ *Rules, svc, old *corev1.Service, _ int) bool {
 		return old != nil && svc.Spec.Type != old.Spec.Type
@@ -47,35 +45,30 @@ var nodePortFaults = []faultEdit{
 		return isLoadBalancer(svc) && !nodePortsWanted.In(r.book).Do(svc)
 	})},
 
-	{fault.New("node-port-server-error", "A request for an unavailable node port returns a server error.", spec.APINodePortClientError), func(b *book) {
-		nodePortRefused.In(b).Replace(func(_ *corev1.Service, _ int, err error) error { return nodePortInternalError(err) })
-	}},
+	{fault.New("node-port-server-error", "A request for an unavailable node port returns a server error.",
+		spec.APINodePortClientError), nodePortRefused.Replaced(func(_ *corev1.Service, _ int, err error) error { return nodePortInternalError(err) })},
 	{fault.New("node-port-out-of-range-crash", "A node port outside the range crashes the request handler, which returns an unrelated server error.",
-		spec.APINodePortOutOfRange), func(b *book) {
-		nodePortRefused.In(b).Wrap(func(right nodePortErrorRule) nodePortErrorRule {
-			return func(svc *corev1.Service, i int, err error) error {
-				if isPortOutOfRangeError(err) {
-					return apierrors.NewInternalError(errors.New("runtime error: index out of range"))
-				}
-				return right(svc, i, err)
+		spec.APINodePortOutOfRange), nodePortRefused.Wrapped(func(right nodePortErrorRule) nodePortErrorRule {
+		return func(svc *corev1.Service, i int, err error) error {
+			if isPortOutOfRangeError(err) {
+				return apierrors.NewInternalError(errors.New("runtime error: index out of range"))
 			}
-		})
-	}},
+			return right(svc, i, err)
+		}
+	})},
 	{fault.New("node-port-any-number", "A node port outside the range is accepted.", spec.APINodePortOutOfRange), acceptUnavailableNodePortIf(isPortOutOfRangeError)},
 	{fault.New("node-port-twice", "A node port that belongs to another Service is accepted.",
 		spec.APINodePortInUse, spec.AllocNodePortConcurrentStatic), acceptUnavailableNodePortIf(isAlreadyAllocatedError)},
 	{fault.New("node-port-not-shared", "Ports with the same number and different protocols cannot share a node port.",
-		spec.APINodePortShared), func(b *book) {
-		serviceChecks.Find(b, nodePortsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
-			for i := range svc.Spec.Ports {
-				number := svc.Spec.Ports[i].NodePort
-				if number != 0 && slices.ContainsFunc(svc.Spec.Ports[:i], func(p corev1.ServicePort) bool { return p.NodePort == number }) {
-					errs = append(errs, field.Duplicate(nodePortPath(i), number))
-				}
+		spec.APINodePortShared), serviceChecks.Replaced(nodePortsDistinct, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
+		for i := range svc.Spec.Ports {
+			number := svc.Spec.Ports[i].NodePort
+			if number != 0 && slices.ContainsFunc(svc.Spec.Ports[:i], func(p corev1.ServicePort) bool { return p.NodePort == number }) {
+				errs = append(errs, field.Duplicate(nodePortPath(i), number))
 			}
-			return errs
-		})
-	}},
+		}
+		return errs
+	})},
 	{fault.New("node-port-for-two", "Two ports of a Service may have the same node port and protocol.", spec.APINodePortDistinct), func(b *book) {
 		nodePortShared.In(b).Wrap(func(right nodePortSharedRule) nodePortSharedRule {
 			return func(svc *corev1.Service, i int, _ bool) bool { return right(svc, i, false) }
@@ -98,36 +91,32 @@ var nodePortFaults = []faultEdit{
 		}))
 	}},
 	{fault.New("node-port-first-only", "Only the first port is assigned a node port.",
-		spec.APINodePortAssigned, spec.APILoadBalancerNodePortsDefault, spec.APITypeNodePort), func(b *book) {
-		nodePortAssigned.In(b).Wrap(func(right assignNodePortRule) assignNodePortRule {
-			return func(t *Transaction, svc, old *corev1.Service, i int) error {
-				if i > 0 {
-					return nil
-				}
-				return right(t, svc, old, i)
+		spec.APINodePortAssigned, spec.APILoadBalancerNodePortsDefault,
+		spec.APITypeNodePort), nodePortAssigned.Wrapped(func(right assignNodePortRule) assignNodePortRule {
+		return func(t *Transaction, svc, old *corev1.Service, i int) error {
+			if i > 0 {
+				return nil
 			}
-		})
-	}},
+			return right(t, svc, old, i)
+		}
+	})},
 	{fault.New("type-no-node-ports", "NodePort and LoadBalancer Services are assigned no node ports.",
 		spec.APITypeNodePort, spec.APITypeLoadBalancer), func(b *book) { portsTaken.Find(b, missingNodePortsAssigned).Off() }},
 
 	{fault.New("type-change-leaks-node-ports", "A change to a type without node ports clears them but does not release them.",
-		spec.APITypeChange, spec.APINodePortCleared, spec.AllocNodePortUpdateReleases), func(b *book) {
-		portsFreed.Find(b, droppedNodePortsFreed).Wrap(func(right allocating) allocating {
-			return func(t *Transaction, svc, old *corev1.Service) error {
-				if !hasNodePorts(svc) {
-					return nil
-				}
-				return right(t, svc, old)
+		spec.APITypeChange, spec.APINodePortCleared, spec.AllocNodePortUpdateReleases), portsFreed.Wrapped(droppedNodePortsFreed, func(right allocating) allocating {
+		return func(t *Transaction, svc, old *corev1.Service) error {
+			if !hasNodePorts(svc) {
+				return nil
 			}
-		})
-	}},
+			return right(t, svc, old)
+		}
+	})},
 	{fault.New("node-port-leaks", "Node ports that an update removes are not released.",
 		spec.APINodePortCleared, spec.APINodePortChanged, spec.AllocNodePortUpdateReleases), func(b *book) { portsFreed.Find(b, droppedNodePortsFreed).Off() }},
 
-	{fault.New("node-port-on-cluster-ip", "A node port is stored for type ClusterIP.", spec.APINodePortUnneeded), func(b *book) {
-		serviceChecks.Find(b, nodePortsByType).Wrap(skipValidationIf(func(svc, _ *corev1.Service) bool { return hasClusterIP(svc) }))
-	}},
+	{fault.New("node-port-on-cluster-ip", "A node port is stored for type ClusterIP.",
+		spec.APINodePortUnneeded), serviceChecks.Wrapped(nodePortsByType, skipValidationIf(func(svc, _ *corev1.Service) bool { return hasClusterIP(svc) }))},
 	{fault.New("node-port-on-alias", "An ExternalName Service stores a node port, and deleting the Service releases that port.",
 		spec.APINodePortUnneeded, spec.APINodePortOwner), func(b *book) {
 		serviceChecks.Find(b, nodePortsByType).Wrap(skipValidationIf(func(svc, _ *corev1.Service) bool { return !hasClusterIP(svc) }))
@@ -158,16 +147,14 @@ func clearNodePortsIf(forgotten func(r *Rules, svc, old *corev1.Service, i int) 
 }
 
 func acceptUnavailableNodePortIf(reason func(error) bool) func(*book) {
-	return func(b *book) {
-		nodePortRefused.In(b).Wrap(func(right nodePortErrorRule) nodePortErrorRule {
-			return func(svc *corev1.Service, i int, err error) error {
-				if reason(err) {
-					return nil
-				}
-				return right(svc, i, err)
+	return nodePortRefused.Wrapped(func(right nodePortErrorRule) nodePortErrorRule {
+		return func(svc *corev1.Service, i int, err error) error {
+			if reason(err) {
+				return nil
 			}
-		})
-	}
+			return right(svc, i, err)
+		}
+	})
 }
 
 // nodePortInternalError wraps err in a 500 Internal Error, for faults that return this status where a 4xx status is required.
@@ -191,20 +178,16 @@ var healthCheckFaults = []faultEdit{
 		spec.APIHealthCheckNodePortImmutable, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, healthCheckPortKept).Off() }},
 
 	{fault.New("health-check-server-error", "A request for an unavailable healthCheckNodePort returns a server error.",
-		spec.APIHealthCheckNodePortClientError), func(b *book) {
-		healthCheckPortRefused.In(b).Replace(func(_ *corev1.Service, err error) error { return nodePortInternalError(err) })
-	}},
+		spec.APIHealthCheckNodePortClientError), healthCheckPortRefused.Replaced(func(_ *corev1.Service, err error) error { return nodePortInternalError(err) })},
 	{fault.New("health-check-any-number", "A health check node port outside the range is accepted.",
-		spec.APIHealthCheckNodePortOutOfRange), func(b *book) {
-		healthCheckPortRefused.In(b).Wrap(func(right func(*corev1.Service, error) error) func(*corev1.Service, error) error {
-			return func(svc *corev1.Service, err error) error {
-				if isPortOutOfRangeError(err) {
-					return nil
-				}
-				return right(svc, err)
+		spec.APIHealthCheckNodePortOutOfRange), healthCheckPortRefused.Wrapped(func(right func(*corev1.Service, error) error) func(*corev1.Service, error) error {
+		return func(svc *corev1.Service, err error) error {
+			if isPortOutOfRangeError(err) {
+				return nil
 			}
-		})
-	}},
+			return right(svc, err)
+		}
+	})},
 	{fault.New("health-check-not-reserved", "Health check node ports are not reserved.",
 		spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortChosen, spec.APIHealthCheckNodePortInUse), func(b *book) {
 		portsTaken.Find(b, namedHealthCheckPortTaken).Off()
@@ -220,16 +203,15 @@ var healthCheckFaults = []faultEdit{
 		})
 	}},
 	{fault.New("type-change-leaks-health-check-node-port", "A type change clears healthCheckNodePort but does not release the port.",
-		spec.APITypeChange, spec.APIHealthCheckNodePortCleared, spec.AllocNodePortUpdateReleases), func(b *book) {
-		portsFreed.Find(b, uselessHealthCheckPortFreed).Wrap(func(right allocating) allocating {
-			return func(t *Transaction, svc, old *corev1.Service) error {
-				if svc.Spec.Type != old.Spec.Type {
-					return nil
-				}
-				return right(t, svc, old)
+		spec.APITypeChange, spec.APIHealthCheckNodePortCleared,
+		spec.AllocNodePortUpdateReleases), portsFreed.Wrapped(uselessHealthCheckPortFreed, func(right allocating) allocating {
+		return func(t *Transaction, svc, old *corev1.Service) error {
+			if svc.Spec.Type != old.Spec.Type {
+				return nil
 			}
-		})
-	}},
+			return right(t, svc, old)
+		}
+	})},
 	{fault.New("health-check-update-leaks", "A health check node port that is no longer needed is not released.",
 		spec.APIHealthCheckNodePortCleared, spec.APITypeChange, spec.AllocNodePortUpdateReleases), func(b *book) { portsFreed.Find(b, uselessHealthCheckPortFreed).Off() }},
 	{fault.New("health-check-deletion-leaks", "Deleting a Service does not release its health check node port.",

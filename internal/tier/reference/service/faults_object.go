@@ -59,14 +59,13 @@ var metadataAndSelectorFaults = []faultEdit{
 
 	{fault.New("topology-mismatch-accepted", "The topology-mode and topology-aware-hints annotations can have different values.",
 		spec.APITopologyAnnotationMismatch), func(b *book) { serviceChecks.Find(b, topologyAnnotationsAgree).Off() }},
-	{fault.New("topology-deprecated-gone", "The deprecated topology-aware-hints annotation is rejected.", spec.APITopologyAnnotation), func(b *book) {
-		serviceChecks.Find(b, topologyAnnotationsAgree).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if _, deprecated := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; deprecated {
-				return field.ErrorList{field.Forbidden(metadataPath.Child("annotations").Key(corev1.DeprecatedAnnotationTopologyAwareHints), "is gone")}
-			}
-			return nil
-		}))
-	}},
+	{fault.New("topology-deprecated-gone", "The deprecated topology-aware-hints annotation is rejected.",
+		spec.APITopologyAnnotation), serviceChecks.Wrapped(topologyAnnotationsAgree, withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if _, deprecated := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; deprecated {
+			return field.ErrorList{field.Forbidden(metadataPath.Child("annotations").Key(corev1.DeprecatedAnnotationTopologyAwareHints), "is gone")}
+		}
+		return nil
+	}))},
 
 	{fault.New("selector-empty-value", "Empty selector values are rejected.", spec.APISelectorSyntax), func(b *book) {
 		serviceChecks.InsertAfter(b, selectorSyntax, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
@@ -80,36 +79,31 @@ var metadataAndSelectorFaults = []faultEdit{
 	}},
 	{fault.New("selector-unchecked", "Keys and values of a selector are not validated.",
 		spec.APISelectorSyntax), func(b *book) { serviceChecks.Find(b, selectorSyntax).Off() }},
-	{fault.New("selector-no-alias", "An ExternalName Service with a selector is rejected.", spec.APISelectorExternalName), func(b *book) {
-		serviceChecks.Find(b, selectorSyntax).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if len(svc.Spec.Selector) > 0 && !hasClusterIP(svc) {
-				return field.ErrorList{field.Forbidden(selectorPath, "may not be set for ExternalName services")}
-			}
-			return nil
-		}))
-	}},
+	{fault.New("selector-no-alias", "An ExternalName Service with a selector is rejected.",
+		spec.APISelectorExternalName), serviceChecks.Wrapped(selectorSyntax, withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if len(svc.Spec.Selector) > 0 && !hasClusterIP(svc) {
+			return field.ErrorList{field.Forbidden(selectorPath, "may not be set for ExternalName services")}
+		}
+		return nil
+	}))},
 	{fault.New("selector-needed", "A selector is required, except on ExternalName Services and in the default namespace.",
-		spec.APISelectorOptional), func(b *book) {
-		serviceChecks.Find(b, selectorSyntax).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if len(svc.Spec.Selector) == 0 && hasClusterIP(svc) && svc.Namespace != metav1.NamespaceDefault {
-				return field.ErrorList{field.Required(selectorPath, "")}
-			}
-			return nil
-		}))
-	}},
+		spec.APISelectorOptional), serviceChecks.Wrapped(selectorSyntax, withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if len(svc.Spec.Selector) == 0 && hasClusterIP(svc) && svc.Namespace != metav1.NamespaceDefault {
+			return field.ErrorList{field.Required(selectorPath, "")}
+		}
+		return nil
+	}))},
 }
 
 // validateModifiedMetadata returns an edit that validates a modified copy of a new Service's metadata.
 func validateModifiedMetadata(change func(*metav1.ObjectMeta)) func(*book) {
-	return func(b *book) {
-		createChecks.Find(b, metadataValid).Wrap(func(right checking) checking {
-			return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
-				changed := &corev1.Service{ObjectMeta: svc.ObjectMeta}
-				change(&changed.ObjectMeta)
-				return right(r, changed, old)
-			}
-		})
-	}
+	return createChecks.Wrapped(metadataValid, func(right checking) checking {
+		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
+			changed := &corev1.Service{ObjectMeta: svc.ObjectMeta}
+			change(&changed.ObjectMeta)
+			return right(r, changed, old)
+		}
+	})
 }
 
 func fixedNameValidator(syntax apivalidation.ValidateNameFunc) func(*Rules) apivalidation.ValidateNameFunc {

@@ -22,20 +22,18 @@ var portFaults = []faultEdit{
 			}
 		})
 	}},
-	{fault.New("protocol-default-udp", "spec.ports[].protocol defaults to UDP.", spec.APIPortProtocolDefault), func(b *book) {
-		portDefaults.Find(b, protocolDefault).Replace(func(svc *corev1.Service, i int) {
-			if port := &svc.Spec.Ports[i]; port.Protocol == "" {
-				port.Protocol = corev1.ProtocolUDP
-			}
-		})
-	}},
-	{fault.New("target-port-of-first", "targetPort defaults to the number of the Service's first port.", spec.APITargetPortDefault), func(b *book) {
-		portDefaults.Find(b, targetPortDefault).Replace(func(svc *corev1.Service, i int) {
-			if port := &svc.Spec.Ports[i]; namesNoTargetPort(port) {
-				port.TargetPort = intstr.FromInt32(svc.Spec.Ports[0].Port)
-			}
-		})
-	}},
+	{fault.New("protocol-default-udp", "spec.ports[].protocol defaults to UDP.",
+		spec.APIPortProtocolDefault), portDefaults.Replaced(protocolDefault, func(svc *corev1.Service, i int) {
+		if port := &svc.Spec.Ports[i]; port.Protocol == "" {
+			port.Protocol = corev1.ProtocolUDP
+		}
+	})},
+	{fault.New("target-port-of-first", "targetPort defaults to the number of the Service's first port.",
+		spec.APITargetPortDefault), portDefaults.Replaced(targetPortDefault, func(svc *corev1.Service, i int) {
+		if port := &svc.Spec.Ports[i]; namesNoTargetPort(port) {
+			port.TargetPort = intstr.FromInt32(svc.Spec.Ports[0].Port)
+		}
+	})},
 	{fault.New("target-port-name-lost", "A named targetPort is replaced with the value of port.", spec.APITargetPortKinds), func(b *book) {
 		portDefaults.InsertAfter(b, targetPortDefault, func(svc *corev1.Service, i int) {
 			if port := &svc.Spec.Ports[i]; port.TargetPort.Type == intstr.String {
@@ -51,14 +49,13 @@ var portFaults = []faultEdit{
 
 	{fault.New("ports-optional", "A Service with a cluster IP and no ports is accepted.",
 		spec.APIPortsNeeded), func(b *book) { serviceChecks.Find(b, portsNeeded).Off() }},
-	{fault.New("ports-always-needed", "Headless and ExternalName Services must also have a port.", spec.APIPortsNeeded, spec.APITypeExternalName), func(b *book) {
-		serviceChecks.Find(b, portsNeeded).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if len(svc.Spec.Ports) == 0 {
-				return field.ErrorList{field.Required(portsPath, "")}
-			}
-			return nil
-		})
-	}},
+	{fault.New("ports-always-needed", "Headless and ExternalName Services must also have a port.",
+		spec.APIPortsNeeded, spec.APITypeExternalName), serviceChecks.Replaced(portsNeeded, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if len(svc.Spec.Ports) == 0 {
+			return field.ErrorList{field.Required(portsPath, "")}
+		}
+		return nil
+	})},
 	{fault.New("balancer-single-protocol", "All ports of a LoadBalancer Service must use the same protocol.",
 		spec.APILoadBalancerMixedProtocols), func(b *book) {
 		serviceChecks.InsertBefore(b, eachPortValid, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
@@ -70,30 +67,28 @@ var portFaults = []faultEdit{
 			return errs
 		})
 	}},
-	{fault.New("ports-distinct-by-number", "Two ports with the same number and different protocols are rejected.", spec.APIPortsDistinct), func(b *book) {
-		serviceChecks.Find(b, portsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
-			for i := range svc.Spec.Ports {
-				number := svc.Spec.Ports[i].Port
-				if slices.ContainsFunc(svc.Spec.Ports[:i], func(p corev1.ServicePort) bool { return p.Port == number }) {
-					errs = append(errs, repeatedPort(svc, i))
-				}
+	{fault.New("ports-distinct-by-number", "Two ports with the same number and different protocols are rejected.",
+		spec.APIPortsDistinct), serviceChecks.Replaced(portsDistinct, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
+		for i := range svc.Spec.Ports {
+			number := svc.Spec.Ports[i].Port
+			if slices.ContainsFunc(svc.Spec.Ports[:i], func(p corev1.ServicePort) bool { return p.Port == number }) {
+				errs = append(errs, repeatedPort(svc, i))
 			}
-			return errs
-		})
-	}},
+		}
+		return errs
+	})},
 	{fault.New("ports-repeated", "Two ports with the same number and protocol are accepted.",
 		spec.APIPortsDistinct), func(b *book) { serviceChecks.Find(b, portsDistinct).Off() }},
 
 	{fault.New("port-name-never", "Port names are never required.",
 		spec.APIPortNameOptional), func(b *book) { portChecks.Find(b, portNameNeeded).Off() }},
-	{fault.New("port-name-always", "A port name is required even on a single-port Service.", spec.APIPortNameOptional), func(b *book) {
-		portChecks.Find(b, portNameNeeded).Replace(func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
-			if svc.Spec.Ports[i].Name == "" {
-				return nameRequired(i)
-			}
-			return nil
-		})
-	}},
+	{fault.New("port-name-always", "A port name is required even on a single-port Service.",
+		spec.APIPortNameOptional), portChecks.Replaced(portNameNeeded, func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
+		if svc.Spec.Ports[i].Name == "" {
+			return nameRequired(i)
+		}
+		return nil
+	})},
 	{fault.New("port-name-dots", "Port names can contain dots.",
 		spec.APIPortNameSyntax), func(b *book) { portChecks.Find(b, portNameSyntax).Replace(portNameOf(validation.IsDNS1123Subdomain)) }},
 	{fault.New("port-name-short", "Port names are limited to 15 characters, like named target ports.",
@@ -101,38 +96,34 @@ var portFaults = []faultEdit{
 	{fault.New("port-names-repeated", "Duplicate port names are accepted.",
 		spec.APIPortNamesUnique), func(b *book) { portChecks.Find(b, portNamesUnique).Off() }},
 
-	{fault.New("port-number-below-65535", "Port 65535 is rejected.", spec.APIPortValues, spec.APITargetPortNumber), func(b *book) {
-		portNumber.In(b).Wrap(func(right validatePortNumberRule) validatePortNumberRule {
-			return func(port int32, path *field.Path) (errs field.ErrorList) {
-				if port == 65535 {
-					errs = append(errs, field.Invalid(path, port, "must be less than 65535"))
-				}
-				return append(errs, right(port, path)...)
+	{fault.New("port-number-below-65535", "Port 65535 is rejected.",
+		spec.APIPortValues, spec.APITargetPortNumber), portNumber.Wrapped(func(right validatePortNumberRule) validatePortNumberRule {
+		return func(port int32, path *field.Path) (errs field.ErrorList) {
+			if port == 65535 {
+				errs = append(errs, field.Invalid(path, port, "must be less than 65535"))
 			}
-		})
-	}},
+			return append(errs, right(port, path)...)
+		}
+	})},
 	{fault.New("port-number-unchecked", "Port numbers are not validated.",
 		spec.APIPortRequired, spec.APIPortValues, spec.APITargetPortNumber, spec.APIStatusIngressPortRequired), func(b *book) { portNumber.In(b).Off() }},
 	{fault.New("sctp-refused", "Protocol SCTP is rejected.",
-		spec.APIPortProtocolValues, spec.APIStatusIngressPortProtocol, spec.APILoadBalancerMixedProtocols), func(b *book) {
-		protocolKnown.In(b).Wrap(func(right validateProtocolRule) validateProtocolRule {
-			return func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
-				if protocol == corev1.ProtocolSCTP {
-					return unknownProtocol(protocol, path)
-				}
-				return right(protocol, path)
+		spec.APIPortProtocolValues, spec.APIStatusIngressPortProtocol,
+		spec.APILoadBalancerMixedProtocols), protocolKnown.Wrapped(func(right validateProtocolRule) validateProtocolRule {
+		return func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
+			if protocol == corev1.ProtocolSCTP {
+				return unknownProtocol(protocol, path)
 			}
-		})
-	}},
+			return right(protocol, path)
+		}
+	})},
 	{fault.New("protocol-unchecked", "spec.ports[].protocol accepts any string.",
-		spec.APIPortProtocolValues, spec.APIStatusIngressPortProtocol), func(b *book) {
-		protocolKnown.In(b).Replace(func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
-			if protocol == "" {
-				return field.ErrorList{field.Required(path, "")}
-			}
-			return nil
-		})
-	}},
+		spec.APIPortProtocolValues, spec.APIStatusIngressPortProtocol), protocolKnown.Replaced(func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
+		if protocol == "" {
+			return field.ErrorList{field.Required(path, "")}
+		}
+		return nil
+	})},
 
 	{fault.New("target-port-any-label", "Any DNS label is accepted as a named targetPort.",
 		spec.APITargetPortName), func(b *book) { portChecks.Find(b, targetPortName).Replace(targetPortNameOf(validation.IsDNS1123Label)) }},
@@ -187,19 +178,17 @@ var portFaults = []faultEdit{
 }
 
 func rejectAppProtocolIf(unknown func(protocol, prefix string, prefixed bool) bool) func(*book) {
-	return func(b *book) {
-		portChecks.Find(b, appProtocolSyntax).Wrap(func(right portChecking) portChecking {
-			return func(r *Rules, svc *corev1.Service, i int) field.ErrorList {
-				if protocol := svc.Spec.Ports[i].AppProtocol; protocol != nil {
-					prefix, _, prefixed := strings.Cut(*protocol, "/")
-					if unknown(*protocol, prefix, prefixed) {
-						return field.ErrorList{field.Invalid(appProtocolPath(i), *protocol, "is not known")}
-					}
+	return portChecks.Wrapped(appProtocolSyntax, func(right portChecking) portChecking {
+		return func(r *Rules, svc *corev1.Service, i int) field.ErrorList {
+			if protocol := svc.Spec.Ports[i].AppProtocol; protocol != nil {
+				prefix, _, prefixed := strings.Cut(*protocol, "/")
+				if unknown(*protocol, prefix, prefixed) {
+					return field.ErrorList{field.Invalid(appProtocolPath(i), *protocol, "is not known")}
 				}
-				return right(r, svc, i)
 			}
-		})
-	}
+			return right(r, svc, i)
+		}
+	})
 }
 
 func rejectHighPorts(svc *corev1.Service) error {

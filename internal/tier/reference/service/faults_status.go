@@ -14,9 +14,8 @@ import (
 var statusFaults = []faultEdit{
 	{fault.New("status-on-create", "A create stores the status that is sent with it.",
 		spec.APIStatusIgnored), func(b *book) { createPreparations.Find(b, newHasNoStatus).Off() }},
-	{fault.New("status-cleared-by-spec", "An update of the main resource clears the status.", spec.APISpecKeepsStatus), func(b *book) {
-		keptOnUpdate.Find(b, updateKeepsStatus).Replace(func(_ *Rules, svc, _ *corev1.Service) { svc.Status = corev1.ServiceStatus{} })
-	}},
+	{fault.New("status-cleared-by-spec", "An update of the main resource clears the status.",
+		spec.APISpecKeepsStatus), keptOnUpdate.Replaced(updateKeepsStatus, func(_ *Rules, svc, _ *corev1.Service) { svc.Status = corev1.ServiceStatus{} })},
 	{fault.New("status-on-update", "An update stores the status that is sent with it.",
 		spec.APIStatusIgnored, spec.APISpecKeepsStatus), func(b *book) { keptOnUpdate.Find(b, updateKeepsStatus).Off() }},
 
@@ -55,36 +54,32 @@ var statusFaults = []faultEdit{
 				return nil
 			})
 	}},
-	{fault.New("ingress-ipv4-only", "status.loadBalancer.ingress[].ip rejects IPv6 addresses.", spec.APIStatusIngressIP), func(b *book) {
-		ingressChecks.Find(b, ingressIPSyntax).Wrap(func(right validateIngressRule) validateIngressRule {
-			return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
-				if addr, ok := parseIP(ingress.IP); ok && addr.Is6() {
-					return field.ErrorList{field.Invalid(path.Child("ip"), ingress.IP, "must be an IPv4 address")}
-				}
-				return right(r, ingress, path, stored)
+	{fault.New("ingress-ipv4-only", "status.loadBalancer.ingress[].ip rejects IPv6 addresses.",
+		spec.APIStatusIngressIP), ingressChecks.Wrapped(ingressIPSyntax, func(right validateIngressRule) validateIngressRule {
+		return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
+			if addr, ok := parseIP(ingress.IP); ok && addr.Is6() {
+				return field.ErrorList{field.Invalid(path.Child("ip"), ingress.IP, "must be an IPv4 address")}
 			}
-		})
-	}},
+			return right(r, ingress, path, stored)
+		}
+	})},
 	{fault.New("ingress-ip-sloppy", "status.loadBalancer.ingress[].ip accepts leading zeros.",
 		spec.APIStatusIngressIPStrict), func(b *book) { ingressIPStrict.In(b).Off() }},
 	{fault.New("ingress-ip-unchecked", "status.loadBalancer.ingress[].ip accepts any string.",
 		spec.APIStatusIngressIP, spec.APIStatusIngressIPStrict), func(b *book) { ingressChecks.Find(b, ingressIPSyntax).Off() }},
 	{fault.New("ip-mode-default-proxy", "ipMode is Proxy by default.",
-		spec.APIStatusIngressIPModeDefault), func(b *book) {
-		serviceDefaults.Find(b, ipModeDefault).Replace(defaultIPModeOf(corev1.LoadBalancerIPModeProxy))
-	}},
+		spec.APIStatusIngressIPModeDefault), serviceDefaults.Replaced(ipModeDefault, defaultIPModeOf(corev1.LoadBalancerIPModeProxy))},
 	{fault.New("ip-mode-without-ip", "ipMode is accepted without an IP.",
 		spec.APIStatusIngressIPMode), func(b *book) { ingressChecks.Find(b, ipModeNeedsIP).Off() }},
-	{fault.New("ip-mode-vip-only", "ipMode Proxy is rejected.", spec.APIStatusIngressIPModeValues), func(b *book) {
-		ingressChecks.Find(b, ipModeKnown).Wrap(func(right validateIngressRule) validateIngressRule {
-			return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
-				if ingress.IP != "" && ingress.IPMode != nil && *ingress.IPMode == corev1.LoadBalancerIPModeProxy {
-					return unknownIPMode(ingress, path)
-				}
-				return right(r, ingress, path, stored)
+	{fault.New("ip-mode-vip-only", "ipMode Proxy is rejected.",
+		spec.APIStatusIngressIPModeValues), ingressChecks.Wrapped(ipModeKnown, func(right validateIngressRule) validateIngressRule {
+		return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
+			if ingress.IP != "" && ingress.IPMode != nil && *ingress.IPMode == corev1.LoadBalancerIPModeProxy {
+				return unknownIPMode(ingress, path)
 			}
-		})
-	}},
+			return right(r, ingress, path, stored)
+		}
+	})},
 	{fault.New("ip-mode-unchecked", "ipMode accepts any string.", spec.APIStatusIngressIPModeValues), func(b *book) {
 		ingressChecks.Find(b, ipModeNeedsIP).Off()
 		ingressChecks.Find(b, ipModeKnown).Off()
@@ -94,16 +89,15 @@ var statusFaults = []faultEdit{
 	{fault.New("port-status-unchecked", "status.loadBalancer.ingress[].ports is not validated.",
 		spec.APIStatusIngressPortRequired, spec.APIStatusIngressPortProtocol, spec.APIStatusIngressPortErrorSyntax),
 		func(b *book) { ingressChecks.Find(b, portStatusValid).Off() }},
-	{fault.New("port-error-built-in-only", "Port status errors with a provider prefix are rejected.", spec.APIStatusIngressPortError), func(b *book) {
-		portErrorSyntax.In(b).Wrap(func(right validatePortErrorRule) validatePortErrorRule {
-			return func(text string, path *field.Path) field.ErrorList {
-				if errs := right(text, path); len(errs) > 0 || !strings.Contains(text, "/") {
-					return errs
-				}
-				return refusePortError(text, path)
+	{fault.New("port-error-built-in-only", "Port status errors with a provider prefix are rejected.",
+		spec.APIStatusIngressPortError), portErrorSyntax.Wrapped(func(right validatePortErrorRule) validatePortErrorRule {
+		return func(text string, path *field.Path) field.ErrorList {
+			if errs := right(text, path); len(errs) > 0 || !strings.Contains(text, "/") {
+				return errs
 			}
-		})
-	}},
+			return refusePortError(text, path)
+		}
+	})},
 	{fault.New("conditions-unchecked", "Conditions are not validated.",
 		spec.APIStatusConditionFields, spec.APIStatusConditionTypes), func(b *book) { statusChecks.Find(b, conditionsValid).Off() }},
 }

@@ -13,22 +13,20 @@ import (
 var typeFaults = []faultEdit{
 	{fault.New("type-default-nodeport", "spec.type defaults to NodePort.",
 		spec.APITypeDefault), func(b *book) { serviceDefaults.Find(b, typeDefault).Replace(defaultTypeOf(corev1.ServiceTypeNodePort)) }},
-	{fault.New("type-incomplete", "Type ExternalName is not recognized.", spec.APITypeValues), func(b *book) {
-		serviceChecks.Find(b, typeKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if svc.Spec.Type == corev1.ServiceTypeExternalName {
-				return unknownType(svc)
-			}
-			return nil
-		}))
-	}},
-	{fault.New("type-not-validated", "spec.type accepts any string.", spec.APITypeValues), func(b *book) {
-		serviceChecks.Find(b, typeKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if svc.Spec.Type == "" {
-				return field.ErrorList{field.Required(typePath, "")}
-			}
-			return nil
-		})
-	}},
+	{fault.New("type-incomplete", "Type ExternalName is not recognized.",
+		spec.APITypeValues), serviceChecks.Wrapped(typeKnown, withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if svc.Spec.Type == corev1.ServiceTypeExternalName {
+			return unknownType(svc)
+		}
+		return nil
+	}))},
+	{fault.New("type-not-validated", "spec.type accepts any string.",
+		spec.APITypeValues), serviceChecks.Replaced(typeKnown, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if svc.Spec.Type == "" {
+			return field.ErrorList{field.Required(typePath, "")}
+		}
+		return nil
+	})},
 	{fault.New("headless-any-type", "A NodePort or LoadBalancer Service can be headless.",
 		spec.APIHeadlessType), func(b *book) { serviceChecks.Find(b, headlessType).Off() }},
 
@@ -65,14 +63,12 @@ var typeFaults = []faultEdit{
 		})
 	}},
 	{fault.New("alias-takes-cluster-ip", "An update to ExternalName can set a new clusterIP if it omits clusterIPs.",
-		spec.APIClusterIPToExternalName), func(b *book) {
-		serviceChecks.Find(b, aliasHasNoClusterIPs).Replace(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if !typeHasClusterIPs.In(r.book).Do(svc) && len(svc.Spec.ClusterIPs) > 0 {
-				return field.ErrorList{field.Forbidden(clusterIPsPath, notForAlias)}
-			}
-			return nil
-		})
-	}},
+		spec.APIClusterIPToExternalName), serviceChecks.Replaced(aliasHasNoClusterIPs, func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
+		if !typeHasClusterIPs.In(r.book).Do(svc) && len(svc.Spec.ClusterIPs) > 0 {
+			return field.ErrorList{field.Forbidden(clusterIPsPath, notForAlias)}
+		}
+		return nil
+	})},
 	{fault.New("create-drops-fields", "On create, fields that do not apply to the Service type are cleared instead of rejected.",
 		spec.APICreateClearsNothing, spec.APIExternalNameOtherFields, spec.APIClusterIPExternalNameRefused), func(b *book) {
 		createPreparations.InsertAfter(b, newHasNoStatus, func(_ *Rules, svc, _ *corev1.Service) { resetInapplicableFields(svc, &corev1.Service{}) })
