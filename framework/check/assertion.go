@@ -13,15 +13,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// noteCases records the expected and observed values of an assertion that is about to fail. If several assertions fail, only the first is kept, as in Ginkgo.
-func noteCases(cases ...verdict.Case) {
-	note(func(l *ledger) {
-		if l.cases == nil {
-			l.cases = cases
-		}
-	})
-}
-
 // recordingGomega wraps Gomega to count assertions and record failures in structured form. Its Expect accepts a Subject as second argument.
 type recordingGomega struct {
 	gomega.Gomega

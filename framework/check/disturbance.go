@@ -79,7 +79,7 @@ func (cp *ControlPlane) noteDisturbance() {
 	if r.disturbed == "" && use.Failed && cp.others.StuckDeletionMessage.Load() != nil {
 		r.unknown = *cp.others.StuckDeletionMessage.Load()
 	}
-	if (r.disturbed != "" || r.unknown != "") && !r.confirmed {
+	if (r.disturbed != "" || r.unknown != "" || use.Failed && r.wrongWrite != "") && !r.confirmed {
 		r.failures = append(r.failures, cp.duplicateFindings()...)
 	}
 }
@@ -99,7 +99,9 @@ func (r *running) isUndisturbed() bool {
 // later make the check inconclusive, provided that the check was not already inconclusive or disturbed by an outside event.
 func (r *running) noteGoroutineFailure() {
 	first := false
-	note(func(l *ledger) { first, l.goroutineFailed = !l.goroutineFailed && r.unknown == "", true })
+	note(func(l *ledger) {
+		first, l.goroutineFailed = !l.goroutineFailed && !l.stoppedEarly && r.unknown == "", true
+	})
 	if first && r.ctx.Err() == nil && r.withheld.Load() == nil && r.isUndisturbed() {
 		note(func(l *ledger) { l.confirmed = true })
 	}

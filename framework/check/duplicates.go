@@ -3,24 +3,21 @@ package check
 import (
 	"fmt"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/model/writes"
-	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // duplicateTracker finds cluster IPs and node ports that the API server has allocated twice to the Services of one check.
-// A duplicate does not fail a check that passes, but it takes the blame if the check is inconclusive, or if traffic to that value fails.
+// A duplicate does not fail a check that passes, but it is reported if the check is inconclusive, as after traffic to that value has failed.
 type duplicateTracker struct {
 	holders    map[writes.Value]valueHolder
 	duplicates []duplicate
@@ -96,15 +93,6 @@ func (d duplicate) finding() Finding {
 	return Finding{Requirement: id, Message: gomegatext.Describe(c.Subject, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true}
 }
 
-// isDestinationOf reports whether the traffic of a case went to the duplicate value.
-func (d duplicate) isDestinationOf(c *verdict.Case) bool {
-	to, _ := netip.ParseAddrPort(c.Destination.Address) // a case without traffic gives the zero value, which matches nothing
-	if kind := c.Destination.Kind; kind == verdict.ToNodePort || kind == verdict.ToHealthCheck {
-		return d.value == writes.Value{Port: int32(to.Port())}
-	}
-	return d.value == writes.Value{IP: to.Addr()}
-}
-
 // duplicateFindings returns a finding for the first duplicate cluster IP and for the first duplicate node port.
 func (cp *ControlPlane) duplicateFindings() (findings []Finding) {
 	for _, d := range cp.invariants.seenDuplicates() {
@@ -114,39 +102,4 @@ func (cp *ControlPlane) duplicateFindings() (findings []Finding) {
 		return nil // another client may have deleted the first Service, which would free its address
 	}
 	return firstFindingPerRequirement(findings)
-}
-
-// duplicateBehind returns the finding to report in place of the cases that failed requirement id, if they all sent traffic to duplicate values.
-func (cp *ControlPlane) duplicateBehind(id spec.ID, cases []verdict.Case) (f Finding, found bool) {
-	duplicates := cp.invariants.seenDuplicates()
-	for i := range cases {
-		if c := &cases[i]; !c.Met {
-			k := slices.IndexFunc(duplicates, func(d duplicate) bool { return d.isDestinationOf(c) })
-			if k < 0 {
-				return f, false
-			}
-			f, found = duplicates[k].finding(), true
-			f.Context = &verdict.Context{Notes: []string{fmt.Sprintf("traffic to it went wrong too, which is not counted against %s", id)}}
-		}
-	}
-	return f, found && harness.Active.Unclaimed(f.Requirement) == ""
-}
-
-// blameDuplicates reports the duplicate allocation in place of each traffic failure that it explains, and returns how the check then ended.
-func (r *running) blameDuplicates(end result.Outcome) result.Outcome {
-	if r.cp == nil {
-		return end
-	}
-	for i := range r.failures {
-		if f, ok := r.cp.duplicateBehind(r.failures[i].Requirement, r.failures[i].Observations); ok {
-			r.failures[i], r.stoppedEarly = f, true
-		}
-	}
-	if ids := r.requirementsUnderTest(); end.State == verdict.Violated && len(ids) > 0 {
-		if f, ok := r.cp.duplicateBehind(ids[0], r.cases); ok {
-			r.failures, r.stoppedEarly = append(r.failures, f), true
-			return result.Outcome{State: verdict.Held}
-		}
-	}
-	return end
 }

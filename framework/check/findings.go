@@ -55,7 +55,8 @@ func (n *Network) mayStopAtKnownFailure(limit time.Duration) (expected bool) {
 
 // Observation is the result of one case.
 type Observation struct {
-	// Outcomes is nil if the case was skipped, because it needs an unclaimed feature or something that the environment lacks.
+	// Outcomes is nil if the case was skipped, because it needs an unclaimed feature or something that the environment lacks. If the
+	// answered requests fail the case by themselves, the few that timed out are left out, as they are from the facts of Case.
 	Outcomes []candidate.Outcome
 	// Failure is the failure message, with the expected and observed result. It is empty if the case passed.
 	Failure string
@@ -123,6 +124,7 @@ func (n *Network) observations(what string, waited wait.Result, count int, place
 		o := &all[places[k]]
 		o.Outcomes, o.Case = outcomes[k], c
 		if !c.Met {
+			o.Outcomes = withoutIncidentalLosses(&sent[k], outcomes[k])
 			o.Failure = describeFailedCases(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
 		}
 	}
@@ -148,8 +150,6 @@ type Finding struct {
 	journal *journal.Journal
 	// confirmed is set if no outside event, such as an API server outage, had disturbed the check when it saw the failure.
 	confirmed bool
-	// precedesWrongWrite is set if the API server had stored all of the check's writes correctly when the check saw the failure.
-	precedesWrongWrite bool
 }
 
 // FailWith fails the check with the given findings, which may be about requirements that the check did not declare. If
@@ -159,6 +159,7 @@ func FailWith(othersMet bool, findings ...Finding) {
 	if current == nil {
 		ginkgo.Fail(findingsText(findings))
 	}
+	endAfterWrongWrite(findings...)
 	current.failures, current.diagnosed = append(current.failures, findings...), true
 	current.stoppedEarly = !othersMet
 	current.finish()

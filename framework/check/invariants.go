@@ -233,15 +233,7 @@ func decodeService(body []byte) *corev1.Service {
 
 func (x *serviceRequest) reportDifferences(svc *corev1.Service, differences []writes.Difference) {
 	for _, d := range differences {
-		v := Violation{
-			Breaks: d.Breaks, Field: d.Field, Kind: bug.WrongValue, Subject: d.Field + " of Service " + svc.Name,
-			Expected: strings.TrimSuffix(cmp.Or(d.Want, "unset")+", "+d.Why, ", "), Observed: cmp.Or(d.Got, "unset"),
-		}
-		if d.Got == "" {
-			v.Kind = bug.Missing
-		} else if d.Want == "" {
-			v.Kind = bug.Unexpected
-		}
+		v := violationOf(svc, d)
 		x.add(x.entry, v)
 		if v.applies() && !x.query.Has("dryRun") {
 			noteWrongWrite(svc.Name, "%s: expected %s, observed %s", v.Subject, v.Expected, v.Observed)
@@ -250,4 +242,17 @@ func (x *serviceRequest) reportDifferences(svc *corev1.Service, differences []wr
 			}
 		}
 	}
+}
+
+func violationOf(svc *corev1.Service, d writes.Difference) Violation {
+	v := Violation{
+		Breaks: d.Breaks, Field: d.Field, Kind: bug.WrongValue, Subject: d.Field + " of Service " + svc.Name,
+		Expected: strings.TrimSuffix(cmp.Or(d.Want, "unset")+", "+d.Why, ", "), Observed: cmp.Or(d.Got, "unset"),
+	}
+	if d.Got == "" {
+		v.Kind = bug.Missing
+	} else if d.Want == "" {
+		v.Kind = bug.Unexpected
+	}
+	return v
 }

@@ -38,7 +38,7 @@ type ledger struct {
 	inconclusiveReasons map[spec.ID]string
 	// hadEnvironmentError is set if the check was ended by an error of the environment, rather than by a response of the implementation.
 	hadEnvironmentError bool
-	// stoppedEarly is set if FailWith ended the check before it had tested its declared requirements.
+	// stoppedEarly is set if a failure ended the check before it had tested its declared requirements.
 	stoppedEarly bool
 	// failures are failures after which the check went on.
 	failures []Finding
@@ -47,8 +47,10 @@ type ledger struct {
 	wrongWrite    string
 	// lostValue is set once a Service lacks a port or field that the check set. writesVerified is set by WithoutWrongWrites.
 	lostValue, writesVerified bool
-	// cases are the cases of the failed assertion that ended the check.
-	cases []verdict.Case
+	// cases are the cases of the failed assertion that ended the check, and broken are the requirements that it counts against.
+	cases         []verdict.Case
+	broken        []spec.ID
+	brokenInSetUp bool
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
 	// converged is set once the controllers have done something that the check waited for.
@@ -250,6 +252,7 @@ func recordFailureAndContinue(f Finding) {
 	if current == nil {
 		ginkgo.Fail(f.Message)
 	}
+	endAfterWrongWrite(f)
 	f.confirmed = current.isUndisturbed()
 	note(func(l *ledger) {
 		if !slices.ContainsFunc(l.failures, func(g Finding) bool { return g.Requirement == f.Requirement && g.Message == f.Message }) {

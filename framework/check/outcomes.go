@@ -14,10 +14,8 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -31,7 +29,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) result.Outcome {
 		return result.Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
 	}
 	if r.shortage != "" { // however the check ended
-		r.dropDataPlaneFindings(func(*Finding) bool { return true })
+		r.failures = slices.DeleteFunc(r.failures, func(f Finding) bool { return inDataPlane(f.Requirement) })
 	}
 	switch {
 	case r.confirmed && report.State == types.SpecStateFailed && r.shortage == "":
@@ -52,7 +50,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) result.Outcome {
 	case interrupted(report.State):
 		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: result.Interrupted}
 	case r.unknown != "" && r.reason == "" && !r.transient && !r.hadEnvironmentError:
-		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.unknown}
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: cmp.Or(r.wrongWrite, r.unknown)}
 	case r.unknown != "":
 		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the timeout may have caused the error
 		return result.Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
@@ -70,12 +68,15 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) result.Outcome {
 	case r.finished && len(r.failures) > 0: // the check ran to its end; the failures recorded along the way get separate outcomes
 		return result.Outcome{State: verdict.Held}
 	}
+	if r.followsWrongWrite(r.broken...) {
+		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.wrongWrite}
+	}
 	return result.Outcome{State: verdict.Violated, Evidence: message}
 }
 
 // record builds r.result from Ginkgo's report and from the passes and failures that the finished check recorded.
 func (r *running) record(report *ginkgo.SpecReport) {
-	end := r.blameWrongWrite(r.blameDuplicates(r.finalOutcome(report)))
+	end := r.finalOutcome(report)
 	outcomes := r.failedOutcomes(end)
 	if len(outcomes) > 0 {
 		r.noteFailureSettings(outcomes)
@@ -114,33 +115,15 @@ func (r *running) failedOutcomes(end result.Outcome) (all []result.Outcome) {
 			all = append(all, result.Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Incidental: incidental, SetUp: setUp})
 		}
 	}
-	if setUpID := r.setUpRequirementToBlame(r.requirementsUnderTest()); end.State == verdict.Violated && setUpID != "" {
-		add(setUpID, end.Evidence, markUnreachable(r.cases), false, true)
-	} else if other := r.otherBehaviorToBlame(); end.State == verdict.Violated && other != "" {
-		add(other, end.Evidence, r.cases, false, false)
-	} else if end.State == verdict.Violated {
-		for _, id := range r.requirementsUnderTest() {
-			add(id, end.Evidence, r.cases, false, false)
+	if end.State == verdict.Violated {
+		for _, id := range r.broken {
+			add(id, end.Evidence, r.cases, false, r.brokenInSetUp)
 		}
 	}
 	for _, f := range r.failures {
 		add(f.Requirement, f.Message, f.Observations, r.diagnosed, false)
 	}
 	return all
-}
-
-// otherBehaviorToBlame returns a requirement that the failed probes clearly violate, if its group (sixbehaviors.Behavior) is not the group
-// under test, or else "". For example, a session affinity check may see a remote endpoint respond despite a Local traffic policy.
-func (r *running) otherBehaviorToBlame() spec.ID {
-	failed := (&result.Outcome{Observations: r.cases}).Facts(false)
-	id := failed[0].Evident()
-	if sixbehaviors.Of(id) == "" || !harness.Active.CanTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return sixbehaviors.Of(f.Evident()) != sixbehaviors.Of(id) }) ||
-		slices.ContainsFunc(r.requirementsUnderTest(), func(own spec.ID) bool {
-			return sixbehaviors.Of(own) == "" || sixbehaviors.Of(own) == sixbehaviors.Of(id) || bug.Level(own) != bug.Level(id)
-		}) {
-		return ""
-	}
-	return id
 }
 
 // outcomeOf returns the outcome of requirement id, which has not failed. The parameter end is the outcome of the whole check.
@@ -184,48 +167,6 @@ func (r *running) buildFailure(failures []result.Outcome, end result.Outcome, lo
 		r.addFindingsToFailure(f)
 	}
 	return f
-}
-
-// setUpRequirementToBlame returns the requirement to blame instead of the given ones if the check failed during its set-up, or else "".
-func (r *running) setUpRequirementToBlame(subject []spec.ID) spec.ID {
-	if !r.failedInSetUp {
-		return ""
-	}
-	return setUpRequirementOf(subject)
-}
-
-// setUpRequirementOf returns the requirement that the set-up of the given requirements relies on (Requirement.SetUp). It returns ""
-// if any of them has no SetUp that the run can test.
-func setUpRequirementOf(subject []spec.ID) (setUpID spec.ID) {
-	for _, id := range subject {
-		setUpID = spec.Default().Get(id).SetUp
-		if setUpID == "" || !harness.Active.CanTest(setUpID) {
-			return ""
-		}
-	}
-	return setUpID
-}
-
-// reachabilityRequirements has the requirement that each kind of address answers, apart from the cluster IP.
-var reachabilityRequirements = map[string]spec.ID{
-	"nodePort": spec.ProxyNodePortReachable, "externalIP": spec.ProxyExternalIPReachable, "loadBalancerIP": spec.ProxyLoadBalancerReachable,
-}
-
-// markUnreachable records the requirement that each unanswered case of a check's set-up breaks. A known deviation from that requirement then
-// covers the case, in whichever check it occurs.
-func markUnreachable(cases []verdict.Case) []verdict.Case {
-	mark := func(f *bug.Facts) {
-		if f.Observed == bug.NoAnswer {
-			f.Breaks = cmp.Or(f.Breaks, reachabilityRequirements[f.To])
-		}
-	}
-	for i := range cases {
-		mark(&cases[i].Facts)
-		for k := range cases[i].Similar {
-			mark(&cases[i].Similar[k])
-		}
-	}
-	return cases
 }
 
 // changeWatcher is a transport that marks the set-up phase of an API check as finished at its first update, patch or deletion.

@@ -69,12 +69,7 @@ func requirementsBlamedFor(c *Case) (ids []spec.ID) {
 	if c.Decides != "" {
 		return []spec.ID{c.Decides}
 	}
-	note(func(l *ledger) {
-		ids = current.requirementsUnderTest()
-		if setUpID := setUpRequirementOf(ids); setUpID != "" && !l.pastSetUp && !l.usedDeciding {
-			ids = []spec.ID{setUpID}
-		}
-	})
+	note(func(*ledger) { ids, _ = current.brokenBy(nil) })
 	return ids
 }
 

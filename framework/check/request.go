@@ -175,7 +175,8 @@ func (cp *ControlPlane) List(ctx context.Context, options ...RequestOption) []co
 	return list.Items
 }
 
-// Arrange creates a Service that the check builds upon and returns it as stored. A refusal fails the check.
+// Arrange creates a Service that the check builds upon and returns it as stored. A refusal fails the check. If the server
+// assigns no cluster IP or node port where it must, that requirement fails instead, and the check ends.
 func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, svc)
@@ -183,14 +184,16 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 		As("a Service that the check depends on").Expected("the request to be accepted").Got(a).
 			Fail(fmt.Sprintf("a Service that the check depends on was rejected: %s", a))
 	}
+	cp.endIfUnassigned()
 	return a.Service
 }
 
 // Do sends any request and returns any response of a server in order that knows the client and his rights; path begins with "/". Overload is waited out, and reads are
 // sent again where they were given up. The check is unknown if the server cannot be reached or cannot answer, and if others than the API server refuse. Use it for
-// malformed requests and other resources.
+// malformed requests and other resources. If the server stores a dry run on a Service, that requirement fails, and the check ends.
 func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) Response {
 	doHelper.mark()
+	dryRun := cp.beginDryRun(method, path, options)
 	a, err := cp.Ask(ctx, method, path, contentType, body, options...)
 	if err != nil && method != http.MethodGet && transport.ServicePath.MatchString(path) {
 		cp.failIfAlwaysDropped(ctx, err, method+" "+path, func() error {
@@ -199,6 +202,9 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 		})
 	}
 	Must(err)
+	if dryRun != nil && a.Accepted() && !a.withheld {
+		dryRun.endIfStored(ctx, a)
+	}
 	return a
 }
 

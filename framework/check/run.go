@@ -36,11 +36,10 @@ type running struct {
 	unjudged  bool           // set when the check ends as not judged, and not as not applicable
 	ctx       context.Context
 	ledger
-	failedInSetUp bool // its body ended before its first change
-	finished      bool // the check has made all its assertions
-	diagnosed     bool // see FailWith
-	cp            *ControlPlane
-	declared      *Declaration
+	finished  bool // the check has made all its assertions
+	diagnosed bool // see FailWith
+	cp        *ControlPlane
+	declared  *Declaration
 	// unmetUses are the features that the unmet cases of a demand use, one list for each kind of case.
 	unmetUses [][]string
 	onFailure sync.Once
@@ -149,9 +148,9 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		Must(fmt.Errorf("control plane at %s: %w", lease.Access().URL, err))
 	}
 	defer cp.journal.End()
-	defer cp.invariants.conclude()                                                          // if the check ends early
-	note(func(l *ledger) { l.pastSetUp = false })                                           // preparing the control plane is no change of the check
-	defer note(func(l *ledger) { current.failedInSetUp = !l.pastSetUp && !l.usedDeciding }) // before the cleanup deletes anything
+	defer cp.invariants.conclude()                // if the check ends early
+	note(func(l *ledger) { l.pastSetUp = false }) // preparing the control plane is no change of the check
+	defer noteCases()                             // for a failure without cases, such as that of ginkgo.Fail, before the cleanup deletes anything
 	if d.Traffic {
 		net := newNetwork(cp, plane, what)
 		net.ownNodes = d.OwnNodes()

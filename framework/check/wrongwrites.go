@@ -14,7 +14,6 @@ import (
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -33,9 +32,6 @@ func noteWrongWrite(service, format string, args ...any) {
 		}
 		l.wrongWrite = "the API server did not do what the check asked: " + fmt.Sprintf(format, args...)
 		current.result.Evidence = append(current.result.Evidence, result.Evidence{Name: "wrong write", Value: l.wrongWrite})
-		for i := range l.failures {
-			l.failures[i].precedesWrongWrite = true
-		}
 	})
 }
 
@@ -145,24 +141,23 @@ func endIfValueLost() {
 	}
 }
 
-// blameWrongWrite discards the failures of the data plane that followed a wrong write, and returns how the check then ended.
-func (r *running) blameWrongWrite(end result.Outcome) result.Outcome {
-	if r.wrongWrite == "" {
-		return end
-	}
-	dropped := r.dropDataPlaneFindings(func(f *Finding) bool { return !f.precedesWrongWrite })
-	failed := end.State == verdict.Violated && slices.ContainsFunc(r.requirementsUnderTest(), inDataPlane)
-	if failed || end.State == verdict.Held && dropped || end.Reason == verdict.Precondition {
-		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.wrongWrite}
-	}
-	return end
+// followsWrongWrite reports whether a failure of the requirements says nothing, because the data plane got something else than the check wrote.
+func (l *ledger) followsWrongWrite(ids ...spec.ID) bool {
+	return l.wrongWrite != "" && slices.ContainsFunc(ids, inDataPlane)
 }
 
-// dropDataPlaneFindings discards the selected findings, except those about the API server, and reports whether there were any.
-func (r *running) dropDataPlaneFindings(selected func(*Finding) bool) bool {
-	count := len(r.failures)
-	r.failures = slices.DeleteFunc(r.failures, func(f Finding) bool { return inDataPlane(f.Requirement) && selected(&f) })
-	return len(r.failures) < count
+// endAfterWrongWrite ends the check as inconclusive if one of the findings follows a wrong write.
+func endAfterWrongWrite(findings ...Finding) {
+	ginkgo.GinkgoHelper()
+	var wrong string
+	note(func(l *ledger) {
+		if slices.ContainsFunc(findings, func(f Finding) bool { return l.followsWrongWrite(f.Requirement) }) {
+			wrong = l.wrongWrite
+		}
+	})
+	if wrong != "" {
+		Abort("%s", wrong)
+	}
 }
 
 func inDataPlane(id spec.ID) bool { return spec.Default().Get(id).Area == spec.Proxy }

@@ -32,6 +32,15 @@ func Changed(old, now *corev1.Service, why string, breaks ...spec.ID) []Differen
 	return c.differences
 }
 
+// Rewritten is like Changed, but also compares the metadata that clients write, except annotations, which controllers keep changing.
+func Rewritten(old, now *corev1.Service, breaks ...spec.ID) []Difference {
+	c := comparison{differences: Changed(old, now, reasonAsBefore, breaks...)}
+	c.expect("metadata.labels", old.Labels, now.Labels, reasonAsBefore, breaks...)
+	c.expect("metadata.finalizers", old.Finalizers, now.Finalizers, reasonAsBefore, breaks...)
+	c.expect("metadata.deletionTimestamp", old.DeletionTimestamp, now.DeletionTimestamp, reasonAsBefore, breaks...)
+	return c.differences
+}
+
 func (c *comparison) expect(field string, want, got any, why string, breaks ...spec.ID) {
 	if !sameValue(want, got) {
 		c.differences = append(c.differences, Difference{breaks, field, formatValue(want), formatValue(got), why})
