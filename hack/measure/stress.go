@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/service-conformance/conformance/internal/util/memory"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // A stress disturbs the machine during a run, and restores it afterwards.
@@ -82,10 +83,7 @@ func hoardMemory(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 		for i := 0; i < len(held) && ctx.Err() == nil; i += os.Getpagesize() {
 			held[i]++
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
+		_ = wait.Sleep(ctx, 100*time.Millisecond) // the loop tests ctx
 	}
 	return fmt.Sprintf("%d MiB held", len(held)>>20)
 }
@@ -96,13 +94,11 @@ const workerProcessName = "conformance.tes"
 // killWorker repeatedly kills a random worker process of the run.
 func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	for killed := 0; ; {
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, time.Duration(5+random.IntN(20))*time.Second) != nil {
 			if killed == 0 {
 				return ""
 			}
 			return fmt.Sprintf("%d workers killed", killed)
-		case <-time.After(time.Duration(5+random.IntN(20)) * time.Second):
 		}
 		if workers := descendantPIDs(run.Process.Pid, workerProcessName); len(workers) > 0 && syscall.Kill(workers[random.IntN(len(workers))], syscall.SIGKILL) == nil {
 			killed++

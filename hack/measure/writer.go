@@ -15,6 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // maxUnrelatedServices is the number of Services that writeUnrelatedServices keeps before it deletes the oldest.
@@ -62,10 +64,7 @@ func writeUnrelatedServices(ctx context.Context, run *exec.Cmd, random *rand.Ran
 			_ = services.Delete(ctx, kept[0], metav1.DeleteOptions{})
 			kept = slices.Delete(kept, 0, 1)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Duration(20+random.IntN(80)) * time.Millisecond):
-		}
+		_ = wait.Sleep(ctx, time.Duration(20+random.IntN(80))*time.Millisecond) // the loop tests ctx
 	}
 	return fmt.Sprintf("%d Services of another writer, %d refused", written, refused)
 }

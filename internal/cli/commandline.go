@@ -7,6 +7,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// newGroup returns a command that only holds subcommands.
+func newGroup(name, short string, commands ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: name, Short: short, Args: rejectArguments, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd.AddCommand(commands...)
+	return cmd
+}
+
 // rejectArguments rejects positional arguments. If the command has subcommands, it suggests or lists them.
 func rejectArguments(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {

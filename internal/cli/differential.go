@@ -16,14 +16,7 @@ import (
 )
 
 func newDifferential() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "differential",
-		Short: "compare an API server with recorded responses of kube-apiserver",
-		Args:  rejectArguments,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newDifferentialReplay())
-	return cmd
+	return newGroup("differential", "compare an API server with recorded responses of kube-apiserver", newDifferentialReplay())
 }
 
 func newDifferentialReplay() *cobra.Command {

@@ -19,14 +19,7 @@ import (
 )
 
 func newImage() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "image",
-		Short: "build or push a container image of conformance or its test agent",
-		Args:  rejectArguments,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newImageBuild(), newImagePush())
-	return cmd
+	return newGroup("image", "build or push a container image of conformance or its test agent", newImageBuild(), newImagePush())
 }
 
 func newImageBuild() *cobra.Command {

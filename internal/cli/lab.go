@@ -25,14 +25,8 @@ import (
 )
 
 func newLab() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "lab",
-		Short: "manage a local lab of real Kubernetes components",
-		Args:  rejectArguments,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newLabBuild(), newLabFetch(), newLabUp(), newLabList(), newLabShell(), newLabRestartProxy(), newLabDown())
-	return cmd
+	return newGroup("lab", "manage a local lab of real Kubernetes components",
+		newLabBuild(), newLabFetch(), newLabUp(), newLabList(), newLabShell(), newLabRestartProxy(), newLabDown())
 }
 
 func newLabBuild() *cobra.Command {

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/cluster"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // startExternalClients starts the external clients of a cluster. It returns the file that describes them, or "" if there are none, and a
@@ -43,10 +44,8 @@ func (r *Run) awaitExternalClient(ctx context.Context, c *readyCluster, serviceC
 		if err == nil {
 			return file
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 100*time.Millisecond) != nil {
 			return r.writeExternalClientError(c, fmt.Errorf("--outside: %w", err))
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

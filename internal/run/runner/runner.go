@@ -231,14 +231,7 @@ func (s *Selection) Validate(declarations []harness.Declaration) error {
 	return errors.Join(problems...)
 }
 
-func sortedKeys(m map[string]bool) string {
-	var keys []string
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return strings.Join(keys, ", ")
-}
+func sortedKeys(m map[string]bool) string { return strings.Join(slices.Sorted(maps.Keys(m)), ", ") }
 
 // Selects reports whether the suites, Focus and Skip admit a check. Unlike Plan, it ignores the Service CIDRs and the shard.
 func (s *Selection) Selects(d harness.Declaration) bool { return s.selects(d) }
@@ -402,16 +395,7 @@ func repeatHeld(ctx context.Context, o Options, held *attempts) error {
 	return nil
 }
 
-// Repeat runs the named checks in worker processes, after Run has returned. It needs a binary that is a worker (Work).
-func Repeat(ctx context.Context, o Options, names []string) error {
-	o.triggers = &triggers{}
-	open := &gate{sink: o.Sink}
-	defer open.close()
-	o.Sink, o.Parallel, o.round = open.pass, min(o.Parallel, len(names)), repeatRound
-	return runParallel(ctx, o, names)
-}
-
-// repeatRound keeps the namespaces of Repeat apart from those of the rounds before it.
+// repeatRound keeps the namespaces of repeated checks apart from those of the rounds before them.
 const repeatRound = 99
 
 // runInOrder runs Options.First, then the rest. Priorities would not do: Ginkgo runs serial specs last.

@@ -44,17 +44,6 @@ func (s *session) affectedChecks(f *fault.Fault, checks []durations.Item) []dura
 	return filter(checks, func(i durations.Item) bool { return f.Slow && i.Slow || reach.has(i) })
 }
 
-// Unreached returns the faults that cannot affect any of the named checks. It runs those checks once, without a fault.
-func Unreached(ctx context.Context, worker, checks []string) (map[*fault.Fault]bool, error) {
-	_, s, stop := startSession(ctx, Options{Worker: worker, Parallel: 1})
-	s.checks = filter(s.checks, func(i durations.Item) bool { return slices.Contains(checks, i.Name) })
-	unreached := map[*fault.Fault]bool{}
-	for _, f := range fault.All() {
-		unreached[f] = len(s.coverageRun().Reach[f.Name]) == 0
-	}
-	return unreached, stop()
-}
-
 // verifyUnaffectedChecksPass verifies the record of which checks f can affect. It runs all other checks with f, and records any failure.
 func (s *session) verifyUnaffectedChecksPass(ctx context.Context, f *fault.Fault) {
 	j, reached := s.jobForFault(f), itemKeys(s.affectedChecks(f, s.checks))

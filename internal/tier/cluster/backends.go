@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/podpool"
 	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // A pod is cheap to keep but slow to start. So a check can borrow a namespace together with the pods that earlier checks started there. The pods
@@ -86,10 +87,8 @@ func (c *Cluster) deleteAllSlices(ctx context.Context, name string) error {
 		if len(left.Items) == 0 {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(100 * time.Millisecond):
+		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return err
 		}
 	}
 }

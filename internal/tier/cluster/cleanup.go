@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // NoRunLasts is a duration that no run reaches, so a test namespace older than that must be left over from a killed run.
@@ -120,10 +121,8 @@ func removeNamespace(ctx context.Context, client apiclient.Interface, ns *corev1
 			return fmt.Errorf("check whether it was deleted: %w", err)
 		}
 		*ns = *now
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 500*time.Millisecond) != nil {
 			return fmt.Errorf("wait for its deletion: %w", context.Cause(ctx))
-		case <-time.After(500 * time.Millisecond):
 		}
 	}
 }

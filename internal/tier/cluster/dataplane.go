@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/podpool"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // nodesForAllChecks is how many nodes it takes to run every traffic check: two with different endpoints, and one without any.
@@ -120,7 +121,7 @@ func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.nodes) }
 func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.externalIPs }
 
 // Pass implements candidate.DataPlane. It sleeps for the duration t.
-func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pause(ctx, t) }
+func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return wait.Sleep(ctx, t) }
 
 // Send implements candidate.DataPlane. It groups the probes by client, and sends one request to each client's agent.
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {

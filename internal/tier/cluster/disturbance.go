@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // recoveryDelay is how long checks that send traffic wait after an outage or a drain. That gives proxies time to reconnect
@@ -171,7 +172,7 @@ func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
 			c.nodeCounts.Store(len(nodes), true)
 			return nodes, nil
 		}
-		if err := pause(ctx, serverProbeInterval); err != nil {
+		if err := wait.Sleep(ctx, serverProbeInterval); err != nil {
 			return nil, err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // OutageLimit is how long a run pauses for an API server that is down, or for drained nodes that it cannot do without.
@@ -92,7 +93,7 @@ func (c *Cluster) awaitServer(ctx context.Context) error {
 	if w.err.Load() == nil {
 		return nil
 	}
-	_ = pause(ctx, reachTimeout)
+	_ = wait.Sleep(ctx, reachTimeout)
 	return *w.err.Load()
 }
 
@@ -148,20 +149,11 @@ func (c *Cluster) waitOutOutage(ctx context.Context) error {
 			down, path = true, "/readyz" // poll /readyz from now on: a starting server answers /version before it can authorize or allocate
 			c.recordDisturbance(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
 		}
-		_ = pause(ctx, serverProbeInterval/4)
+		_ = wait.Sleep(ctx, serverProbeInterval/4)
 	}
 }
 
 // isAuthenticationError reports whether the server refused the credentials, or the kubeconfig's credential plugin failed.
 func isAuthenticationError(err error) bool {
 	return apierrors.IsUnauthorized(err) || err != nil && strings.Contains(err.Error(), "getting credentials: ")
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

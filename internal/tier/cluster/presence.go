@@ -15,9 +15,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
+	utilwait "k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/internal/environment"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // Two runs on one cluster would request the same node ports and addresses. So each run keeps updating an annotation on
@@ -62,7 +63,7 @@ func (c *Cluster) claimCluster(ctx context.Context) error {
 		beating, stop := context.WithCancel(context.WithoutCancel(ctx))
 		var done sync.WaitGroup
 		done.Go(func() {
-			for pause(beating, heartbeatInterval) == nil {
+			for wait.Sleep(beating, heartbeatInterval) == nil {
 				_ = c.writeHeartbeat(beating) // the next heartbeat retries
 			}
 		})
@@ -110,7 +111,7 @@ func (c *Cluster) heartbeatServiceHasClusterIP(ctx context.Context, name string)
 // If two runs are both starting, the one whose namespace sorts first has priority.
 func (c *Cluster) findOtherRuns(ctx context.Context, ignored []string) (first string, killed []string) {
 	before, mine := map[string]time.Time{}, c.options.Shard
-	_ = wait.PollUntilContextTimeout(ctx, heartbeatInterval/4, heartbeatTimeout, true, func(ctx context.Context) (bool, error) {
+	_ = utilwait.PollUntilContextTimeout(ctx, heartbeatInterval/4, heartbeatTimeout, true, func(ctx context.Context) (bool, error) {
 		list, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: heartbeatKey})
 		if err != nil {
 			return false, err

@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 var _ contract.Accountable = (*Cluster)(nil)
@@ -98,10 +99,8 @@ func awaitNamespaceDeletion(ctx context.Context, client apiclient.Interface, lab
 		if !terminating || time.Since(progress) > namespaceStallTimeout {
 			return all.Items, nil
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 500*time.Millisecond) != nil {
 			return all.Items, nil
-		case <-time.After(500 * time.Millisecond):
 		}
 	}
 }

@@ -230,7 +230,7 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 		"health of nobody knows where":  {elsewhere, environment.IPTables, spec.ProxyHealth, ""},
 		"local policy without endpoint": {kubeproxy.Configuration{}, environment.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
 	} {
-		if got := c.configuration.Declarations(c.mode)[c.declared]; got != c.want {
+		if got := c.configuration.DeclarationsOf(c.mode, "")[c.declared]; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/staticbinary"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // Outside is the external client: a container on the nodes' network that runs the test agent. It has one range of source addresses
@@ -300,11 +301,9 @@ func (o *Outside) waitForAgent(ctx context.Context) error {
 			}
 			err = errors.New(response.Status)
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pollInterval) != nil {
 			output, _ := o.engine.Run(context.WithoutCancel(ctx), "logs", "--tail", "5", o.name)
 			return fmt.Errorf("the agent is not responding: %w: %s", err, output)
-		case <-time.After(pollInterval):
 		}
 	}
 }

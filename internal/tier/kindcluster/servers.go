@@ -23,6 +23,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/kubeversion"
 	"github.com/service-conformance/conformance/internal/util/memory"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // Servers starts extra API servers on the control-plane node, for checks that need a particular Service CIDR or node port range, or a
@@ -310,10 +311,8 @@ func (s *Servers) waitForContainer(ctx context.Context, container string, condit
 				return fmt.Errorf("the container exited: %s", output)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 100*time.Millisecond) != nil {
 			return fmt.Errorf("%w (last response: %w; its log ends with: %s)", context.Cause(ctx), last, s.logTail(context.WithoutCancel(ctx), container))
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -85,11 +85,6 @@ func ParseChanges(text string) (map[string]any, error) {
 
 var defaultHealthzAddresses = map[string]bool{"": true, "0.0.0.0:10256": true, "[::]:10256": true, ":10256": true}
 
-// Declarations calls DeclarationsOf without a kube-proxy version, for when the version is unknown.
-func (p *Configuration) Declarations(mode string) map[spec.Declarable]string {
-	return p.DeclarationsOf(mode, "")
-}
-
 // DeclarationsOf returns the Declarations of the given proxy mode, adjusted to this configuration and kube-proxy version. It omits a
 // declaration whose value cannot be derived from the configuration and the version.
 func (p *Configuration) DeclarationsOf(mode, version string) map[spec.Declarable]string {

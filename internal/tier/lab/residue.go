@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 var _ contract.Accountable = (*Lab)(nil)
@@ -54,10 +55,8 @@ func waitForExit(ctx context.Context, dir *process.RunDir) {
 	ctx, cancel := context.WithTimeout(ctx, exitTimeout)
 	defer cancel()
 	for slices.ContainsFunc(dir.Processes(), func(p *process.Process) bool { return p.Identity().Alive() }) {
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 20*time.Millisecond) != nil {
 			return
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
+
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // Open is a function that starts one watch request.
@@ -64,10 +66,8 @@ func (w *Watch) forwardAndResume(ctx context.Context, request watch.Interface, o
 		case options.ResourceVersion == "":
 			return errors.New("it had delivered no resourceVersion")
 		default:
-			select {
-			case <-time.After(idlePause):
-			case <-ctx.Done():
-				return context.Cause(ctx)
+			if err := wait.Sleep(ctx, idlePause); err != nil {
+				return err
 			}
 		}
 		if request, err = open(ctx, options); err != nil {

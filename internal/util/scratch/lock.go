@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
+
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // A Lock is a lock file that this process holds. The system releases it when the process ends, even if it is killed.
@@ -28,10 +30,8 @@ func LockFile(ctx context.Context, path string, onWait func()) (*Lock, error) {
 			onWait()
 			onWait = nil
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 100*time.Millisecond) != nil {
 			return nil, fmt.Errorf("wait for the lock %s, which another process holds: %w", path, context.Cause(ctx))
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package wait
 
 import (
+	"context"
 	"sync"
 	"time"
 )
@@ -78,4 +79,14 @@ func (w *Stopwatch) readAt(now time.Time) time.Duration {
 		w.lastRead = now
 	}
 	return w.countedTime
+}
+
+// Sleep waits for d in real time. If ctx ends first, it returns the cause.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

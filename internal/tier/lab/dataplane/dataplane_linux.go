@@ -24,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/tier/podpool"
 	"github.com/service-conformance/conformance/internal/tier/traffic"
+	"github.com/service-conformance/conformance/internal/util/wait"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
@@ -268,14 +269,7 @@ func (d *dataPlane) Alive(context.Context) error {
 func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.externalAddresses }
 
 // Pass implements candidate.DataPlane.
-func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error {
-	select {
-	case <-time.After(t):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return wait.Sleep(ctx, t) }
 
 // Release implements candidate.ControlPlane. It removes the lease's pods and nodes, and returns borrowed client pods to the pool.
 func (d *dataPlane) Release() {

@@ -19,6 +19,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // A Client downloads files. All methods are safe for concurrent use.
@@ -148,7 +150,7 @@ func (c *Client) Get(ctx context.Context, from *url.URL, wantSum, path string, t
 		}
 		pause := c.retryDelayAfter(failed, err)
 		c.logf("%s: retrying in %s: %v", baseName(from), pause, err)
-		if err := sleep(ctx, pause); err != nil {
+		if err := wait.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -166,7 +168,7 @@ func (c *Client) Text(ctx context.Context, from *url.URL) (string, error) {
 		case failed >= maxAttempts || !isTransient(err):
 			return "", err
 		}
-		if err := sleep(ctx, c.retryDelayAfter(failed, err)); err != nil {
+		if err := wait.Sleep(ctx, c.retryDelayAfter(failed, err)); err != nil {
 			return "", err
 		}
 	}
@@ -179,15 +181,6 @@ func (c *Client) retryDelayAfter(failed int, why error) time.Duration {
 		pause = max(pause, min(status.retryAfter, maxRetryDelay))
 	}
 	return pause
-}
-
-func sleep(ctx context.Context, pause time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(pause):
-		return nil
-	}
 }
 
 func (c *Client) logf(format string, args ...any) {
