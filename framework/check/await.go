@@ -79,7 +79,7 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 // failure, the result failed holds all the cases as last sent, even those that passed. Both slices are nil if Case.superseded ended the wait.
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
-	n.markStep(what, cases)
+	n.noteExpectation(what, cases)
 	if within > 0 {
 		cases = n.withSampleSizes(cases)
 	}
@@ -257,7 +257,7 @@ func (p *casePoller) setLaggingNodeTest(unmet []int, stillUnmet func([]int) []in
 		return known
 	})
 	p.isAnyNodeLagging = nil
-	if len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a traffic timeline (recorder) needs every case in every poll
+	if len(unmet) > 0 && len(unmet) < len(p.cases) && !p.log.Timeline { // a traffic timeline needs every case in every poll
 		p.isAnyNodeLagging = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
 	}
 }

@@ -148,7 +148,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 	if slices.ContainsFunc(failed, func(i int) bool { return !n.mayBeBrokenPath(&cases[i], outcomes[i]) }) {
 		return failed // at least one failure is not due to a broken path, so the check fails anyway
 	}
-	defer n.journal.Aside()()
+	defer n.log.Aside()()
 	backendOn := func(node string) candidate.Pod {
 		return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: node, AnyName: true})
 	}

@@ -28,9 +28,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result/history"
+	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/util/insist"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 	"github.com/service-conformance/conformance/internal/util/kubeversion"
@@ -53,7 +54,8 @@ type ControlPlane struct {
 	further   []string // ranges that addresses come from as well
 	random    *rand.Rand
 	drew      atomic.Bool // the check has used random
-	journal   *journal.Journal
+	log       *history.Log
+	model     recap.Model   // of the log
 	server    string        // which of several API servers this is; empty for the first
 	serial    *atomic.Int64 // of names
 	mu        sync.Mutex
@@ -83,8 +85,9 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.Exclusive, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(checkid.Of(d.Name) + cidr),
-		journal: &journal.Journal{Traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
+		log: &history.Log{Traffic: d.Traffic, Timeline: d.Timeline}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
 	}
+	cp.log.BeforeForgetting = func(h history.History) { cp.model.At(h, func(*recap.Cluster) {}) }
 	cp.invariants = newInvariants(cp, what)
 	cp.others = transport.NewForeignMetadata(harness.Admission(), cp.owns)
 	cp.others.MayFill = d.Exclusive
@@ -216,8 +219,8 @@ func (cp *ControlPlane) Name(prefix string) string {
 // Restart kills the API server and starts it again on the same storage (capability restart-control-plane), with other ranges if some are named.
 func (cp *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) {
 	ginkgo.GinkgoHelper()
-	cp.journal.Obstruct("the check restarts the API server")
-	cp.journal.Add(journal.Entry{Action: "restarted the API server"})
+	cp.log.Obstruct("the check restarts the API server")
+	cp.log.Add(history.Action("restarted the API server"))
 	own, err := candidate.OwnServer(cp.lease)
 	if err == nil {
 		err = own.Restart(ctx, serviceCIDRs...)
@@ -274,7 +277,7 @@ func (cp *ControlPlane) live(lent string) {
 // It is for checks that need thousands. The caller must not change the object afterwards.
 func (cp *ControlPlane) ArrangeIPAddress(ctx context.Context, address *networkingv1.IPAddress) error {
 	if store, ok := cp.lease.(contract.IPAddressStore); ok && ctx.Err() == nil {
-		cp.journal.Obstruct(journal.TooManyRequests)
+		cp.log.Obstruct(history.TooManyRequests)
 		cp.invariants.bands.rangesChanged.Store(true)
 		return store.StoreIPAddress(address)
 	}
@@ -436,7 +439,7 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	other, err := newControlPlane(&secondServerLease{cp.lease, access}, current.declared, "another", &what)
 	Must(err)
 	other.spaces = []string{cp.Namespace()}
-	other.journal, other.serial, other.server = cp.journal, cp.serial, "second API server"
+	other.log, other.serial, other.server = cp.log, cp.serial, "second API server"
 	other.invariants = cp.invariants
 	return other
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
@@ -32,7 +33,7 @@ func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	sleep := func(d time.Duration) {
 		Must(n.plane.Pass(ctx, d))
 		n.virtualElapsed.Add(int64(d))
-		n.recorder.Passed(d, false)
+		n.log.Add(history.Interval(d))
 	}
 	if n.virtual {
 		return &wait.Virtual{Advance: sleep}, func() {}
@@ -141,9 +142,7 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 	ginkgo.GinkgoHelper()
 	if n.virtual {
 		bound = Bounded(bound)
-		n.journal.BeginAttempt(-1, bound) // so that the failure message does not list this pause as a step of the check
-		n.Pass(ctx, bound)
-		n.journal.EndAttempt()
+		n.log.Retrying(bound)(func() { n.Pass(ctx, bound) }) // so that the failure message does not list this pause as a step of the check
 		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, assertions); unmet != "" {
 			for i := range cases {
 				cases[i].Waited = bound.Seconds()
@@ -166,7 +165,7 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 	ginkgo.GinkgoHelper()
 	clock, stop := n.clock(ctx)
 	defer stop()
-	defer n.journal.Aside()()
+	defer n.log.Aside()()
 	name := n.Name("pace")
 	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.Node(0), Labels: map[string]string{"app": name}})

@@ -28,7 +28,7 @@ func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, requ
 	control := Service("control", OfType(corev1.ServiceTypeExternalName))
 	// If the network drops requests at random, the chance that it drops the write but delivers the control is at most 1/4 per pair.
 	pairs := TrialsUntil(3.0 / 4)
-	defer cp.journal.Aside()()
+	defer cp.log.Aside()()
 	for range pairs {
 		if !dropped(err) {
 			return

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 // LossTimeout is the timeout for assertions in which every single request counts, and which are not retried. It is
@@ -42,7 +43,7 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	counted := markLostSYNsDropped(outcomes, controls)
 	for i := range counted {
 		if counted[i].Result != outcomes[i].Result {
-			n.recorder.Lost(&probe, &outcomes[i])
+			n.log.Add(history.Lost{Probe: probe, Start: outcomes[i].Start})
 		}
 	}
 	return counted

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 // Case is one traffic test: a client, a destination, and the expected result.
@@ -98,9 +99,10 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if outcomes == nil && len(s.cases) > 0 { // the destination was replaced during the wait (Case.superseded)
 		return all
 	}
-	n.noteAssertion(what, s.cases, outcomes, failed != nil)
+	n.noteAssertion(what, s.cases, outcomes, failed == nil)
 	var reassigned []int
 	if failed != nil {
+		n.log.Add(history.Nodes(n.Nodes()))
 		reassigned = n.handleFailedCases(ctx, what, within, relapses, failed, outcomes)
 	}
 	rest := caseSelection{omitted: s.omitted}
@@ -142,9 +144,9 @@ func recordConvergence(what string, took time.Duration) {
 func (n *Network) Send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	probes = n.withAvailableClients(probes)
-	record := n.recorder.Sending()
+	issued := time.Now()
 	outcomes := n.send(ctx, probes...)
-	record(probes, outcomes)
+	n.log.Probed(issued, probes, outcomes)
 	return outcomes
 }
 

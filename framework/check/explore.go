@@ -104,7 +104,7 @@ func (e Exploration) UnlessWithheld(step func()) (ran bool) {
 		switch cause := recover(); cause.(type) {
 		case nil:
 		case withheldStep:
-			e.cp.journal.DropLast()
+			e.cp.log.DropLast()
 		default:
 			panic(cause)
 		}
@@ -118,7 +118,7 @@ type withheldStep struct{}
 
 // EndRound drops what the check has collected about the Services of a round, so that a search of any length needs the same memory.
 func (e Exploration) EndRound() {
-	m, j := e.cp.invariants, e.cp.journal
+	m := e.cp.invariants
 	m.conclude()
 	m.mu.Lock()
 	clear(m.services)
@@ -131,7 +131,8 @@ func (e Exploration) EndRound() {
 	}
 	m.bands.mu.Unlock()
 
-	j.KeepOnlyPods()
+	e.cp.log.Restart()
+	e.cp.model.Reset()
 
 	note(func(l *ledger) {
 		l.wronglyStored, l.wrongWrite, l.lostValue, l.writesVerified = nil, "", false, false

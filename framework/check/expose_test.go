@@ -13,7 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 // timeoutServer is an API server with one Service. It carries out the first write of each method, but then reports a timeout.
@@ -61,7 +61,7 @@ func (h *timeoutServer) RoundTrip(q *http.Request) (*http.Response, error) {
 }
 
 func networkWithServer(server http.RoundTripper) *Network {
-	cp := &ControlPlane{journal: &journal.Journal{}, serial: &atomic.Int64{}, http: &http.Client{Transport: server}, base: "http://server", spaces: []string{"ns"}}
+	cp := &ControlPlane{log: &history.Log{}, serial: &atomic.Int64{}, http: &http.Client{Transport: server}, base: "http://server", spaces: []string{"ns"}}
 	return &Network{ControlPlane: cp, usedClusterIPs: map[string]bool{}}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -43,7 +44,7 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 
 func (n *Network) withModeledRoute(c *Case, f func(*recap.Route)) {
 	from, to := n.clientOf(c), n.destinationOf(c)
-	n.journal.WithClusterModel(func(cluster *recap.Cluster) { f(cluster.Route(new(c.probe()), from, to)) })
+	n.model.At(n.log.History(), func(cluster *recap.Cluster) { f(cluster.Route(new(c.probe()), from, to)) })
 }
 
 // outcomePredicates lets failure analysis (package recap) ask whether c would pass if all requests had a given outcome. buffer has one slot per request.
@@ -66,7 +67,7 @@ func (n *Network) lookupsToReportCases(step string, within time.Duration, relaps
 			Subject: fmt.Sprintf("the DNS response to %s %s", l.Type, l.Name), Facts: bug.Facts{Request: string(l.Type)},
 			Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(answers[i])},
 		}
-		n.journal.WithClusterModel(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
+		n.model.At(n.log.History(), func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
 		if !c.Met {
 			c.Facts.Observed = cmp.Or(wrongResultByDNSStatus[answers[i].Said], bug.NoAnswer)
 			if l.Want.absent && answers[i].Said == candidate.Found {
@@ -82,14 +83,9 @@ var wrongResultByDNSStatus = map[candidate.Said]string{candidate.Found: bug.Wron
 
 // facts describes a wrong response for matching known deviations. field is the field that the server should have rejected, or "" if unknown.
 func (a Response) facts(field string) bug.Facts {
-	r := recap.Request{Code: a.Code, Response: a.Body}
-	r.Method, r.Target, _ = strings.Cut(a.Request, " ")
-	if current != nil && current.cp != nil {
-		if e := current.cp.journal.Find(a.Request, a.Code, a.Body, 0); e != nil {
-			r = current.cp.journal.Decoded(e)
-		}
-	}
-	f := r.Facts(cmp.Or(field, cmp.Or(a.Fields()...)))
+	method, target, _ := strings.Cut(a.Request, " ")
+	r := cmp.Or(a.recorded(), &history.Request{Method: method, Target: target, Code: a.Code, Response: a.Body})
+	f := recap.RequestFacts(r, cmp.Or(field, cmp.Or(a.Fields()...)))
 	f.Observed = bug.Status(a.Code)
 	if a.Accepted() {
 		f.Observed = bug.Accepted
@@ -179,7 +175,7 @@ func (r *running) addCheckFacts(o *result.Outcome) {
 			c.Facts.Value = ""
 		}
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
-			r.cp.journal.WithClusterModel(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
+			r.cp.model.At(r.cp.log.History(), func(cluster *recap.Cluster) { f.When = cluster.Shared() })
 			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits a setting if any Service lacks it
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 			// Any check can be the first to see a write that breaks an invariant, so the check's settings say nothing about that bug.

@@ -1,24 +1,52 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/history"
+	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/transcribe"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file uses the journal (the recorded steps of a check) to describe the objects and steps that led to each failure.
+// This file describes each failure of a check from its history.
+
+// maxCommands limits the commands that are stored with a failure.
+const maxCommands = 30
 
 // maxKeptCases limits the passed cases stored for a requirement. After that many failed cases, only those unlike all earlier ones are stored.
 const maxKeptCases = 64
 
+// describeFailure fills in the commands, the offending request and the transcript of f from h. f.Message must already be set.
+func (r *running) describeFailure(f *result.Failure, h history.History) {
+	defer func() { // the failure must be reported even if it cannot be described
+		if cause := recover(); cause != nil {
+			f.Transcript = transcript.Impossible(fmt.Sprint("an internal error occurred while recording the requests: ", cause))
+		}
+	}()
+	f.Reproduce, f.Offending = recap.Commands(h, maxCommands), recap.Offending(h, f.Message)
+	if !r.declared.Traffic {
+		f.Transcript = r.withCluster(transcribe.API(h, f.Message))
+	}
+}
+
+// addFailureContext gives each failure its settings, facts, context, time and, in a traffic check, its transcript.
 func (r *running) addFailureContext(failures []result.Outcome) {
+	var h history.History
+	if r.cp != nil {
+		h = r.cp.log.History()
+	}
+	settings, many := recap.UsedSettings(h, r.declared.Suite == "allocation")
 	for i := range failures {
 		o := &failures[i]
+		o.Settings, o.Varies = settings, r.cp != nil && (many || r.declared.Traffic || r.cp.drew.Load())
 		o.Observations = limitCases(o.Observations)
 		r.addCheckFacts(o)
 		if k := slices.IndexFunc(r.failures, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {
@@ -27,9 +55,9 @@ func (r *running) addFailureContext(failures []result.Outcome) {
 		switch {
 		case o.Context != nil || r.cp == nil:
 		case r.declared.Traffic:
-			o.Context = r.cp.journal.TrafficContext(o.Observations)
+			o.Context = recap.Traffic(h, o.Observations)
 		default:
-			o.Context = r.cp.contextOfAPIFailure(r.cp.journal, o)
+			o.Context = r.cp.contextOfAPIFailure(h, o)
 		}
 		r.addTranscript(o)
 	}
@@ -53,18 +81,58 @@ func limitCases(cases []verdict.Case) (kept []verdict.Case) {
 	return kept
 }
 
-// contextOfAPIFailure describes what led to the failure o of an API check: the requests up to the wrong response, and any relevant allocation range.
-func (cp *ControlPlane) contextOfAPIFailure(j *journal.Journal, o *result.Outcome) *verdict.Context {
-	c, aboutRanges := j.ApiContext(o)
-	if !aboutRanges {
-		return c
+// contextOfAPIFailure describes what led to the failure o of an API check.
+func (cp *ControlPlane) contextOfAPIFailure(h history.History, o *result.Outcome) *verdict.Context {
+	serviceCIDRs, nodePorts := cp.rangeTexts()
+	return recap.API(h, o, serviceCIDRs, nodePorts)
+}
+
+func (cp *ControlPlane) rangeTexts() (serviceCIDRs []string, nodePorts string) {
+	for _, cidr := range cp.lease.ServiceCIDRs() {
+		serviceCIDRs = append(serviceCIDRs, cidr.String())
 	}
-	if first, last := cp.lease.NodePorts(); first > 0 && strings.Contains(string(o.Requirement), "node-port") {
-		c.NodePorts = spec.PortRange{First: first, Last: last}.String()
-	} else {
-		for _, cidr := range cp.lease.ServiceCIDRs() {
-			c.ServiceCIDRs = append(c.ServiceCIDRs, cidr.String())
+	if first, last := cp.lease.NodePorts(); first > 0 {
+		nodePorts = spec.PortRange{First: first, Last: last}.String()
+	}
+	return serviceCIDRs, nodePorts
+}
+
+// addTranscript gives a failed outcome its time and, in a traffic check, its transcript.
+func (r *running) addTranscript(o *result.Outcome) {
+	o.Time = r.failedAt
+	if r.cp != nil && r.declared.Traffic {
+		var services []string
+		if k := slices.IndexFunc(r.failures, func(f Finding) bool { return f.Requirement == o.Requirement }); k >= 0 {
+			services = r.failures[k].Services
 		}
+		t, seen := transcribe.Traffic(o.Observations, services, cmp.Or(o.Context, &verdict.Context{}))
+		o.Transcript, o.Time = r.withCluster(t), cmp.Or(seen, o.Time)
 	}
-	return c
+	if o.Time = o.Time.UTC().Truncate(time.Millisecond); harness.OnVirtualClock() { // there is no log to match, and a seed always gives the same failure
+		o.Time = time.Time{}
+	}
+	for i := range o.Observations {
+		o.Observations[i].Recording = nil
+	}
+}
+
+// withCluster adds to t what a script needs to know about the cluster.
+func (r *running) withCluster(t *transcript.Transcript) *transcript.Transcript {
+	if t.Obstacle != "" {
+		return t
+	}
+	cp, d := r.cp, r.declared
+	t.Namespaces, t.Disruptive = cp.spaces, d.Disruptive != ""
+	t.Versions = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(d.Versions))), func(v string) bool { return v == "" })
+	t.ServiceCIDRs, t.NodePorts = cp.rangeTexts()
+	switch {
+	case d.Traffic: // the steps show which IP families it needs
+	case d.Exclusive:
+		t.Needs = transcript.EmptyRanges
+	case r.result.ServiceCIDR != "":
+		t.Needs = transcript.SameRanges
+	case slices.Contains(d.Needs, spec.DualStack) || slices.Contains(d.Needs, spec.SingleStack):
+		t.Needs = transcript.SameFamilies
+	}
+	return t
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
@@ -95,7 +95,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 			n.callOnFailure(ctx)
 		}
 	}
-	defer n.recordProbes(what, s.cases, outcomes)
+	defer n.noteAssertion(what, s.cases, outcomes, false)
 	return n.observations(what, waited, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
@@ -112,7 +112,7 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	}
 	silent, _ := p.sendPrechecks(ctx, indexesUpTo(len(s.cases)))
 	outcomes := n.sendProbesWithoutOutcomes(ctx, silent, p.probes)
-	defer n.recordProbes(what, s.cases, outcomes)
+	defer n.noteAssertion(what, s.cases, outcomes, false)
 	return n.observations(what, wait.Result{}, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
@@ -146,8 +146,8 @@ type Finding struct {
 	// Context, if set, replaces the objects and steps that would be derived from the check's requests. Its Go type is not a stable API.
 	Context *verdict.Context
 
-	// journal holds the requests that led to a Violation.
-	journal *journal.Journal
+	// history ends with the wrong response of a Violation.
+	history *history.History
 	// confirmed is set if no outside event, such as an API server outage, had disturbed the check when it saw the failure.
 	confirmed bool
 }

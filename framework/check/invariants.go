@@ -22,10 +22,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 // invariants runs in all checks. It compares the responses to writes and GETs of single Services with what a correct API server would store (package writes).
@@ -68,7 +68,7 @@ func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
 var serviceRequestPathPattern = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
 
 // observe is called before a request is sent. The caller passes the response to the returned function, or code 0 for no response.
-func (m *invariants) observe(q *http.Request, e *journal.Entry, next http.RoundTripper) func(code int, body []byte) {
+func (m *invariants) observe(q *http.Request, e *history.Request, next http.RoundTripper) func(code int, body []byte) {
 	if m == nil {
 		return func(int, []byte) {}
 	}
@@ -100,7 +100,7 @@ func (m *invariants) observe(q *http.Request, e *journal.Entry, next http.RoundT
 // serviceRequest is an API request for one Service, whose response is compared with what a correct API server would return.
 type serviceRequest struct {
 	*invariants
-	entry               *journal.Entry
+	entry               *history.Request
 	method, contentType string
 	body                []byte
 	query               url.Values

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -204,7 +204,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 			n.addWrongAnswersOfAllReplicas(ctx, lookups, got, w.ConfirmationSize(1))
 		}
 		within += r.Limit - w.Limit
-		n.journalFailedQueries(lookups, got)
+		n.noteFailedQueries(lookups, got)
 		noteCases(n.lookupsToReportCases(what, within, r.Relapses, lookups, got)...)
 		ginkgo.Fail(failureMessage(what, within, r.Relapses, describeWrongAnswers(lookups, got)))
 	}
@@ -285,15 +285,15 @@ func (n *Network) verifyDNSWorks(ctx context.Context, lookups []Lookup, got []ca
 	}
 }
 
-// maxJournaledQueries limits how many failed DNS queries appear among the commands that reproduce a failure.
-const maxJournaledQueries = 2
+// maxNotedQueries limits how many failed DNS queries appear among the commands that reproduce a failure.
+const maxNotedQueries = 2
 
-// journalFailedQueries adds the first failed queries to the check's recorded steps, so that a failure shows them after the API requests.
-func (n *Network) journalFailedQueries(lookups []Lookup, got []candidate.Resolution) {
+// noteFailedQueries adds the first failed queries to the check's recorded steps, so that a failure shows them after the API requests.
+func (n *Network) noteFailedQueries(lookups []Lookup, got []candidate.Resolution) {
 	kept := 0
 	for i, l := range lookups {
-		if kept < maxJournaledQueries && !l.Want.Met(l.Question, got[i]) {
-			n.journal.Add(journal.Entry{Question: l.Question})
+		if kept < maxNotedQueries && !l.Want.Met(l.Question, got[i]) {
+			n.log.Add(history.Query(l.Question))
 			kept++
 		}
 	}

@@ -17,11 +17,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/result/timeline"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -57,7 +56,6 @@ type Network struct {
 	hasClusterPolicy        map[int32]bool               // whether each node port of the check has externalTrafficPolicy Cluster
 	pathWorks               map[trafficPath]bool         // whether each path that the check has tried works
 	proxyStartups           map[string]proxyStartup      // the proxies that the check has started, by node
-	recorder                *timeline.Recorder           // records which backend answered when; nil without the option KeepsTimeline
 }
 
 // BackendPort is the default port of backends.
@@ -77,7 +75,7 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Desc
 
 func (n *Network) noteChangeBegins() {
 	markSetUpFinished()
-	n.recorder.Changing()
+	n.log.Add(history.Change{})
 }
 
 // Plane returns the underlying data plane, for operations that Network does not wrap.
@@ -86,7 +84,7 @@ func (n *Network) Plane() candidate.DataPlane { return n.plane }
 // OwnNodes returns the interface that controls the proxies on nodes from AddNode. It skips the check if the data plane cannot add nodes.
 func (n *Network) OwnNodes() candidate.NodeOwner {
 	ginkgo.GinkgoHelper()
-	n.journal.Obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
+	n.log.Obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
 	own, err := candidate.OwnNodes(n.plane)
 	endCheckOnError(err, "get dedicated nodes")
 	return startupRecorder{own, n}
@@ -94,18 +92,18 @@ func (n *Network) OwnNodes() candidate.NodeOwner {
 
 // Aside starts a section of helper requests that failure messages leave out, such as creating a Service only to see whether the
 // proxies have caught up. Call the returned function to end the section.
-func (n *Network) Aside() (end func()) { return n.journal.Aside() }
+func (n *Network) Aside() (end func()) { return n.log.Aside() }
 
 // WithoutControllers stops the endpoint controllers, runs the callback, and restarts them. Keep the callback short: all checks share the controllers.
 func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
-	n.journal.Obstruct("the check restarts the endpoint controllers")
+	n.log.Obstruct("the check restarts the endpoint controllers")
 	own, err := candidate.OwnControllers(n.plane)
 	endCheckOnError(err, "stop the endpoint controllers")
 	endCheckOnError(own.StopControllers(ctx), "stop the endpoint controllers")
-	n.journal.Add(journal.Entry{Action: "stopped the endpoint controllers"})
+	n.log.Add(history.Action("stopped the endpoint controllers"))
 	do()
-	n.journal.Add(journal.Entry{Action: "started the endpoint controllers"})
+	n.log.Add(history.Action("started the endpoint controllers"))
 	endCheckOnError(own.StartControllers(ctx), "start the endpoint controllers")
 }
 
@@ -333,9 +331,7 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	}
 	Must(n.plane.Pass(ctx, d))
 	n.virtualElapsed.Add(int64(d))
-	n.recorder.Passed(d, true)
-	n.journal.Add(journal.Entry{Pause: d})
-	n.journal.Recording.Paused(d)
+	n.log.Add(history.Pause(d))
 }
 
 // endCheckOnError ends the check if err is not nil. The check is skipped for a candidate.UnavailableError, and is otherwise inconclusive.

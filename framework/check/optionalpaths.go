@@ -159,7 +159,7 @@ func (n *Network) notePartlyServed(what string, waited wait.Result, one []Case, 
 // backend share a node, and the client must reach the cluster IP, so that no other bug is mistaken for an unserved path.
 func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	ginkgo.GinkgoHelper()
-	defer n.journal.Aside()()
+	defer n.log.Aside()()
 	// Generated checks may be using every external address, so share an address, on a port that those checks never use.
 	addresses := slices.Clone(n.plane.ExternalAddresses())
 	slices.Reverse(addresses)
@@ -250,7 +250,7 @@ func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, out
 	if _, tried := n.triedOptionalPaths.LoadOrStore(hostPath, true); tried {
 		return false
 	}
-	defer n.journal.Aside()()
+	defer n.log.Aside()()
 	var pods []candidate.Pod
 	for i := range 2 { // a proxy that reaches only local or only remote endpoints has another bug
 		pods = append(pods, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(i), AnyName: true}))

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -29,7 +29,7 @@ type writeLog struct {
 type numberedWrite struct {
 	number     int
 	recordedAt time.Time
-	*journal.Entry
+	*history.Request
 }
 
 func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
@@ -42,7 +42,7 @@ func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 	if q.Method == http.MethodGet || q.Context().Value(transport.CleaningUp{}) != nil || strings.HasSuffix(q.URL.Path, "/namespaces") || errors.Is(err, syscall.ECONNREFUSED) {
 		return
 	}
-	e := &journal.Entry{Method: q.Method, Target: q.URL.RequestURI(), ContentType: q.Header.Get("Content-Type"), Accept: q.Header.Get("Accept"), GetBody: q.GetBody}
+	e := history.NewRequest(q)
 	if !l.sawNoResponse {
 		e.Code = response.StatusCode
 	}
@@ -66,7 +66,6 @@ func (cp *ControlPlane) noteOutage() {
 	}
 	outage := &verdict.Outage{}
 	for _, w := range last {
-		w.Decode()
 		command := w.Command()
 		digest := sha256.Sum256([]byte(verdict.Mask(command)))
 		outage.Requests = append(outage.Requests, verdict.Request{Number: w.number, Digest: fmt.Sprintf("%.8x", digest), Command: command, Status: w.Code})

@@ -79,7 +79,6 @@ func (r *running) record(report *ginkgo.SpecReport) {
 	end := r.finalOutcome(report)
 	outcomes := r.failedOutcomes(end)
 	if len(outcomes) > 0 {
-		r.noteFailureSettings(outcomes)
 		r.result.Failure = r.buildFailure(outcomes, end, location(report.Failure.Location))
 		r.failedAt = report.Failure.TimelineLocation.Time
 		r.addFailureContext(outcomes)
@@ -158,10 +157,11 @@ func (r *running) buildFailure(failures []result.Outcome, end result.Outcome, lo
 		f.Message = strings.TrimSpace(failures[0].Evidence + "\n\n" + f.Message)
 	}
 	if r.cp != nil {
-		if end.State != verdict.Violated && !r.declared.Traffic {
-			r.cp.journal.Rewind(r.failures[0].journal)
+		h := r.cp.log.History()
+		if end.State != verdict.Violated && !r.declared.Traffic && r.failures[0].history != nil {
+			h = *r.failures[0].history
 		}
-		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
+		r.describeFailure(f, h)
 	}
 	if end.State != verdict.Violated {
 		r.addFindingsToFailure(f)

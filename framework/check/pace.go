@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
@@ -38,7 +38,7 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 	if othersPass || own {
 		bound = baselineWaitFactor*within - forStartup
 	}
-	defer n.journal.Aside()()
+	defer n.log.Aside()()
 	name := n.Name("pace")
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.otherNode(Host(lagging[0])), Labels: map[string]string{"app": name}, AnyName: true})
 	clients := make([]candidate.Client, len(lagging)) // use pods, because not every implementation serves the host network
@@ -139,7 +139,7 @@ type startupRecorder struct {
 
 func (r startupRecorder) AddNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
 	added, err := r.NodeOwner.AddNode(ctx, node, proxy)
-	r.net.journal.Add(journal.Entry{Action: "added node " + node.Name + recap.ProxySettings(proxy)})
+	r.net.log.Add(history.Action("added node " + node.Name + recap.ProxySettings(proxy)))
 	if err == nil && !proxy.Absent {
 		r.net.noteProxyStarted(added.Name)
 	}
@@ -152,7 +152,7 @@ func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy cand
 	if proxy.Rewrite {
 		action = "rewrote the configuration file of the running proxy on "
 	}
-	r.net.journal.Add(journal.Entry{Action: action + node + recap.ProxySettings(proxy)})
+	r.net.log.Add(history.Action(action + node + recap.ProxySettings(proxy)))
 	if err == nil && !proxy.Rewrite {
 		r.net.noteProxyStarted(node)
 	}
@@ -160,12 +160,12 @@ func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy cand
 }
 
 func (r startupRecorder) StopProxy(ctx context.Context, node string) error {
-	r.net.journal.Add(journal.Entry{Action: "killed the proxy on " + node})
+	r.net.log.Add(history.Action("killed the proxy on " + node))
 	return r.NodeOwner.StopProxy(ctx, node)
 }
 
 func (r startupRecorder) Interfere(ctx context.Context, node string, what candidate.Interference) error {
-	r.net.journal.Add(journal.Entry{Action: fmt.Sprintf("interfered with node %s: %v", node, what)})
+	r.net.log.Add(history.Action(fmt.Sprintf("interfered with node %s: %v", node, what)))
 	return r.NodeOwner.Interfere(ctx, node, what)
 }
 

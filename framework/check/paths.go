@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -241,7 +242,7 @@ func (n *Network) withAvailableClients(probes []candidate.Probe) []candidate.Pro
 // local socket address, because the pod network may masquerade even traffic to a pod IP. The pod may be on any node.
 func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) (source netip.Addr) {
 	ginkgo.GinkgoHelper()
-	defer func() { n.journal.Recording.SendsFrom(client, source) }()
+	defer func() { n.log.Add(history.Source{Client: client, Address: source}) }()
 	n.withAvailableClients([]candidate.Probe{{From: client, To: netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, family), 0)}})
 	if known := AddressOf(n.description.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
 		return known

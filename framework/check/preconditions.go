@@ -127,6 +127,6 @@ func (d *dryRun) fail(read Response, v Violation) {
 	v.Breaks = append(v.Breaks, spec.APIDryRunSilent) // whatever is stored causes a watch event
 	v.Subject = cmp.Or(v.Subject, "Service "+d.name.Name) + " after a dry run"
 	v.Observed = cmp.Or(v.Observed, read.observation().Text)
-	v.requests = d.cp.journal.UpTo(d.cp.journal.Find(read.Request, read.Code, read.Body, 0))
+	v.locate(d.cp.log.History(), read.recorded())
 	d.cp.endAt(v)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/check/journal"
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 // conflictServer responds to every request with 409 Conflict. If its value is true, the responses have a Date header.
@@ -56,7 +56,7 @@ func TestOnlyWritesThatRaceTheRepairLoopAreDelayed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cp := &ControlPlane{journal: &journal.Journal{}}
+				cp := &ControlPlane{log: &history.Log{}}
 				cp.invariants = &invariants{cp: cp, services: map[types.NamespacedName]*trackedService{}}
 				cp.invariants.cluster.Families = []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 				for _, svc := range []*corev1.Service{Service("alias", ExternalName("example.org")), Service("plain", WithClusterIPs("10.96.0.20"))} {

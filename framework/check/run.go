@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -45,8 +46,6 @@ type running struct {
 	onFailure sync.Once
 	// failedAt is when an assertion ended the check.
 	failedAt time.Time
-	// recorder is set for a check with a timeline.
-	recorder *timeline.Recorder
 	// shortage says how short of memory or CPU the machine was during a traffic check or a wait that timed out; empty if it was not.
 	shortage string
 	// withheld is why a request of the check was blocked, and stop ends its context.
@@ -147,17 +146,13 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	if err != nil {
 		Must(fmt.Errorf("control plane at %s: %w", lease.Access().URL, err))
 	}
-	defer cp.journal.End()
+	defer cp.log.End()
 	defer cp.invariants.conclude()                // if the check ends early
 	note(func(l *ledger) { l.pastSetUp = false }) // preparing the control plane is no change of the check
 	defer noteCases()                             // for a failure without cases, such as that of ginkgo.Fail, before the cleanup deletes anything
 	if d.Traffic {
 		net := newNetwork(cp, plane, what)
 		net.ownNodes = d.OwnNodes()
-		if d.Timeline {
-			net.recorder = timeline.NewRecorder(net.virtual)
-			current.recorder = net.recorder
-		}
 		r, shortage := current, host.Meter()
 		defer func() { r.shortage = cmp.Or(r.shortage, shortage(r.proxiesKeptUp())) }()
 		body.(TrafficBody)(ctx, net)
@@ -263,11 +258,16 @@ func judge(report ginkgo.SpecReport) {
 	if r.Verdict != result.NotApplicable {
 		r.Omitted = current.omitted
 	}
-	if t, requests := current.recorder.Timeline(clientText); t != nil && r.Verdict != result.NotApplicable && r.Verdict != result.NotJudged {
-		r.Evidence = append(r.Evidence, result.Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
-	}
-	if harness.Active.Requests > 0 && current.cp != nil {
-		r.Requests = current.cp.journal.Commands(harness.Active.Requests)
+	if current.cp != nil {
+		h := current.cp.log.History()
+		if current.declared.Timeline && r.Verdict != result.NotApplicable && r.Verdict != result.NotJudged {
+			if t, requests := timeline.Of(h, harness.OnVirtualClock(), clientText); t != nil {
+				r.Evidence = append(r.Evidence, result.Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
+			}
+		}
+		if harness.Active.Requests > 0 {
+			r.Requests = recap.Commands(h, harness.Active.Requests)
+		}
 	}
 	open := r.Verdict == result.Unknown && !r.Interrupted()
 	cutShort := slices.ContainsFunc(r.Outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -65,7 +66,7 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 	return from
 }
 
-// destinationOf describes the destination of c. TrafficContext adds the Service's name later, from the check's recorded API requests.
+// destinationOf describes the destination of c. recap.Traffic adds the Service's name later, from the check's recorded API requests.
 func (n *Network) destinationOf(c *Case) verdict.Place {
 	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeWithAddress(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).destinationKind; {
@@ -183,6 +184,7 @@ func (n *Network) failAndContinue(id spec.ID, uses []string, step string, within
 	ginkgo.GinkgoHelper()
 	recorded := n.toReportCases(step, within, relapses, cases, outcomes)
 	recordFailureAndContinue(Finding{
-		Requirement: id, Message: describeFailedCases(step, within, relapses, cases, outcomes), Uses: uses, Observations: recorded, Context: n.journal.TrafficContext(recorded),
+		Requirement: id, Message: describeFailedCases(step, within, relapses, cases, outcomes), Uses: uses, Observations: recorded,
+		Context: recap.Traffic(n.log.History(), recorded),
 	})
 }

@@ -8,10 +8,10 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/check/journal"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -28,8 +28,9 @@ type Violation struct {
 	// Within is how long a correct server may keep giving this response. A reproduction script repeats the request for that long.
 	Within time.Duration
 
-	// requests are the requests that the check has sent, up to and including the one with the wrong response.
-	requests []*journal.Entry
+	// wrong is the request with the wrong response, with which history ends.
+	wrong   *history.Request
+	history history.History
 }
 
 // Key returns a string that identifies the bug. It includes the requirement level, so a violated SHOULD cannot hide a violated MUST.
@@ -40,7 +41,7 @@ func (v *Violation) Key() string {
 // Trial calls run, which tests one of a check's many cases, and returns the wrong API responses that were detected automatically or passed to Violated
 // meanwhile. Those violations fail the check only if passed to Report. The requests that run sends are left out of the reports of other failures.
 func (cp *ControlPlane) Trial(run func()) (found []Violation) {
-	m, forget := cp.invariants, cp.journal.Aside()
+	m, forget := cp.invariants, cp.log.Aside()
 	earlier := m.swapViolations(nil)
 	defer func() { // deferred, so that the violations are kept even if run aborts the check
 		rest := m.swapViolations(nil)
@@ -60,7 +61,7 @@ func (cp *ControlPlane) Violations() []Violation {
 
 // Unlisted runs the callback and leaves the requests that it sends out of failure reports. Use it, for example, for a cleanup.
 func (cp *ControlPlane) Unlisted(steps func()) {
-	defer cp.journal.Aside()()
+	defer cp.log.Aside()()
 	steps()
 }
 
@@ -76,20 +77,25 @@ func (cp *ControlPlane) Violated(a Response, v Violation) {
 	if a.withheld {
 		return
 	}
-	e := cp.journal.Find(a.Request, a.Code, a.Body, v.Within)
+	wrong := a.recorded()
 	a.Warnings = nil
 	v.Observed = cmp.Or(v.Observed, a.observation().Text)
-	cp.invariants.add(e, v)
+	cp.invariants.add(wrong, v)
 }
 
-func (m *invariants) add(wrong *journal.Entry, v Violation) {
+func (m *invariants) add(wrong *history.Request, v Violation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if slices.ContainsFunc(m.violations, func(w Violation) bool { return w.Key() == v.Key() }) || v.requirement() == "" {
 		return
 	}
-	v.requests = m.cp.journal.UpTo(wrong)
+	v.locate(m.cp.log.History(), wrong)
 	m.violations = append(m.violations, v)
+}
+
+// locate ends the history of v with the wrong request. If that is nil, the last request stands in for it.
+func (v *Violation) locate(h history.History, wrong *history.Request) {
+	v.history, v.wrong = h.UpTo(wrong), cmp.Or(wrong, history.Last[*history.Request](h))
 }
 
 func highestLevel(ids []spec.ID) int {
@@ -144,10 +150,9 @@ func (cp *ControlPlane) Report(v Violation) {
 }
 
 func (cp *ControlPlane) findingForViolation(v Violation) Finding {
-	wrong := v.requests[len(v.requests)-1]
-	request := cp.journal.Decoded(wrong)
+	request := v.wrong
 	c := verdict.Case{
-		Subject: v.Subject, Request: wrong.Method + " " + wrong.Target, Breaks: v.Breaks, Facts: request.Facts(v.Field),
+		Subject: v.Subject, Request: request.String(), Breaks: v.Breaks, Facts: recap.RequestFacts(request, v.Field),
 		Expected: verdict.Observation{Text: v.Expected}, Observed: verdict.Observation{Text: v.Observed},
 	}
 	f := Finding{Requirement: v.requirement(), Message: gomegatext.Describe(v.Subject, v.Expected, v.Observed)}
@@ -163,8 +168,9 @@ func (cp *ControlPlane) findingForViolation(v Violation) Finding {
 	default:
 		c.Facts.Observed = v.Kind
 	}
-	f.Observations, f.journal = []verdict.Case{c}, cp.journal.EndingWrong(v.requests, f.Message, expected)
-	f.Context = cp.contextOfAPIFailure(f.journal, &result.Outcome{Requirement: f.Requirement, Evidence: f.Message})
+	h := v.history.With(history.Mismatch{Request: request, Message: f.Message, Expected: expected, Within: v.Within})
+	f.Observations, f.history = []verdict.Case{c}, &h
+	f.Context = cp.contextOfAPIFailure(h, &result.Outcome{Requirement: f.Requirement, Evidence: f.Message})
 	return f
 }
 
@@ -176,7 +182,7 @@ func (m *invariants) isAlreadyReported(v *Violation) bool {
 			failed = current.requirementsUnderTest()
 		}
 	})
-	rejected := m.cp.journal.IsLastRejected(v.requests[len(v.requests)-1])
+	rejected := history.Last[history.Mismatch](m.cp.log.History()).Request == v.wrong
 	return slices.ContainsFunc(failed, func(id spec.ID) bool {
 		return bug.Same(id, v.requirement(), slices.Contains(v.Breaks, id) || rejected)
 	})

@@ -3,6 +3,8 @@ package engine
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"path"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,7 +14,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -108,23 +112,33 @@ func (tb *testbed) traits(f *finding) []string {
 
 // describeScenario describes the objects and steps of s for the report, with the names, addresses and ports that p assigned. It sends no request.
 func (tb *testbed) describeScenario(p *scenario.Applier, s scenario.Scenario) *verdict.Context {
-	log := recap.Log{Nodes: tb.env.NodesAfter(s)}
+	log := history.Log{Traffic: true}
+	log.Add(history.Nodes(tb.env.NodesAfter(s)))
 	for _, pod := range tb.env.Backends {
-		log.Started(pod)
+		log.Add(history.Pod{Action: transcript.Start, Pod: pod})
 	}
-	p.Rehearse(s, func(object metav1.Object, removed bool) {
-		data, _ := json.Marshal(object) // API objects always encode
-		log.Stored(reflect.TypeOf(object).Elem().Name(), object.GetNamespace(), object.GetName(), data, removed)
-	}, log.Did, func(index int) {
+	did := func(step string) { log.Add(history.Action(step)) }
+	p.Rehearse(s, func(object metav1.Object, removed bool) { log.Add(rehearsedWrite(object, removed)) }, did, func(index int) {
 		state := &s.States[index]
 		for _, v := range state.Services {
 			if v.Inherits != nil && index > 0 && s.States[index-1].Service(v.ID) == nil {
-				log.Did(fmt.Sprintf("(%s requested the cluster IPs and node ports that %s had)", p.ServiceName(v.ID), p.ServiceName(*v.Inherits)))
+				did(fmt.Sprintf("(%s requested the cluster IPs and node ports that %s had)", p.ServiceName(v.ID), p.ServiceName(*v.Inherits)))
 			}
 		}
 		if index < len(s.States)-1 && len(state.Probes) > 0 {
-			log.Did(recap.TrafficPassed)
+			log.Add(history.Assertion{Held: true})
 		}
 	})
-	return log.Context(p.ServiceName(lastProbe(s).Service))
+	return recap.Traffic(log.History(), nil, p.ServiceName(lastProbe(s).Service))
+}
+
+// rehearsedWrite returns an accepted request that stores or removes a Service or an EndpointSlice.
+func rehearsedWrite(object metav1.Object, removed bool) *history.Request {
+	resource := strings.ToLower(reflect.TypeOf(object).Elem().Name()) + "s"
+	r := &history.Request{Method: http.MethodDelete, Target: path.Join("/api/v1/namespaces", object.GetNamespace(), resource, object.GetName()), Code: http.StatusOK}
+	if !removed {
+		r.Method = http.MethodPut
+		r.Response, _ = json.Marshal(object) // API objects always encode
+	}
+	return r
 }

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -15,11 +17,46 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// Cluster tracks the Services and endpoints of a check, so that Route can find the ones that a probe targets. It is updated
-// while the check runs, whereas a Log, which describes the objects for the report, is built only after a failure.
+// Model computes the Cluster of a growing history, and follows each event only once. The zero value is ready, and safe for concurrent use.
+type Model struct {
+	mu       sync.Mutex
+	cluster  *Cluster
+	followed int // the serial number of the last event
+}
+
+// At calls f with the cluster at the end of h. That of a check without traffic is empty.
+func (m *Model) At(h history.History, f func(*Cluster)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.cluster == nil {
+		m.cluster = newCluster()
+	}
+	for _, e := range h.After(m.followed) {
+		switch what := e.What.(type) {
+		case history.Pod:
+			m.cluster.followPod(what.Action, what.Pod)
+		case *history.Request:
+			if h.Traffic && what.Accepted() && (what.Writes() || what.Method == http.MethodGet && strings.Contains(what.Target, "/services/")) {
+				m.cluster.follow(what)
+			}
+		}
+		m.followed = e.Serial
+	}
+	f(m.cluster)
+}
+
+// Reset prepares m for a history that has been restarted.
+func (m *Model) Reset() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cluster, m.followed = nil, 0
+}
+
+// Cluster has the Services and endpoints of a check, so that Route can find the ones that a probe targets.
 type Cluster struct {
 	services              map[types.NamespacedName]*trackedService
 	owners                map[serviceAddress]addressOwner
@@ -53,8 +90,7 @@ type endpoint struct {
 	terminating, hasHints bool
 }
 
-// NewCluster returns a cluster without objects.
-func NewCluster() *Cluster {
+func newCluster() *Cluster {
 	return &Cluster{map[types.NamespacedName]*trackedService{}, map[serviceAddress]addressOwner{}, map[string]*trackedService{}, map[candidate.PodName]*endpoint{}}
 }
 
@@ -66,16 +102,17 @@ func (c *Cluster) serviceNamed(namespace, name string) *trackedService {
 	return c.services[key]
 }
 
-// Follow records an accepted write, or a read of a Service.
-func (c *Cluster) Follow(r Request) {
-	kind, namespace, name := r.Object()
+// follow records an accepted write, or a read of a Service.
+func (c *Cluster) follow(r *history.Request) {
+	r.Decode()
+	kind, namespace, name := objectOf(r)
 	var stored struct {
 		metav1.ObjectMeta `json:"metadata"`
 		Endpoints         []discoveryv1.Endpoint
 		Subsets           []corev1.EndpointSubset
 	}
 	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
-	gone := (r.Method == http.MethodDelete || stored.DeletionTimestamp != nil) && len(stored.Finalizers) == 0
+	gone := isGone(r, &stored.ObjectMeta)
 	switch kind {
 	case "Service":
 		var now corev1.Service
@@ -153,8 +190,8 @@ func parseEndpoints(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointS
 	return all
 }
 
-// FollowPod records what the check did to a pod.
-func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
+// followPod records what the check did to a pod.
+func (c *Cluster) followPod(action transcript.Action, pod candidate.Pod) {
 	p := cmp.Or(c.pods[pod.PodName], &endpoint{Pod: pod})
 	c.pods[pod.PodName] = p
 	switch action {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -167,8 +168,9 @@ func (r *Route) whyIneligible(pod candidate.PodName) string {
 	return ""
 }
 
-// Facts describes a request that got a wrong response, for matching known deviations. field is the API field at fault, and may be empty.
-func (r *Request) Facts(field string) bug.Facts {
+// RequestFacts describes a request that got a wrong response, for matching known deviations. field is the API field at fault, and may be empty.
+func RequestFacts(r *history.Request, field string) bug.Facts {
+	r.Decode()
 	f := bug.Facts{Request: verbByMethod[r.Method], Field: FieldName(field)}
 	if strings.HasPrefix(r.ContentType, "application/apply-patch") {
 		f.Request = "apply"

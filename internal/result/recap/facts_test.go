@@ -9,21 +9,22 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 func TestACaseHasTheFactsOfItsOwnService(t *testing.T) {
-	c := NewCluster()
+	c := newCluster()
 	name := func(pod string) candidate.PodName { return candidate.PodName{Namespace: "ns", Name: pod} }
 	for i, pod := range []string{"near", "far", "unready", "foreign"} {
-		c.FollowPod(transcript.Start, candidate.Pod{
+		c.followPod(transcript.Start, candidate.Pod{
 			PodName: name(pod), Node: pod, Unready: pod == "unready", Labels: map[string]string{"app": fmt.Sprint(i < 3)},
 			Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 1, 0, byte(i)})}, Ports: []candidate.PodPort{{Number: 8080}},
 		})
 	}
 	for i, setting := range []string{`"internalTrafficPolicy":"Local"`, `"sessionAffinity":"ClientIP"`} {
-		c.Follow(Request{Method: http.MethodPost, Target: "/api/v1/namespaces/ns/services", Response: fmt.Appendf(nil,
+		c.follow(&history.Request{Method: http.MethodPost, Target: "/api/v1/namespaces/ns/services", Response: fmt.Appendf(nil,
 			`{"metadata":{"namespace":"ns","name":"s%d"},"spec":{"clusterIPs":["10.96.0.%[1]d"],"selector":{"app":"true"},%s}}`, i, setting)})
 	}
 	by := func(pod string, port int) candidate.Outcome {
@@ -47,17 +48,17 @@ func TestACaseHasTheFactsOfItsOwnService(t *testing.T) {
 }
 
 func TestAnAddressThatStaysWithItsPreviousServiceIsOneBug(t *testing.T) {
-	c := NewCluster()
+	c := newCluster()
 	by := map[string]candidate.Outcome{}
 	for i, app := range []string{"old", "new", "foreign"} {
 		pod := candidate.Pod{
 			PodName: candidate.PodName{Namespace: "ns", Name: app}, Labels: map[string]string{"app": app}, Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 1, 0, byte(i)})},
 		}
-		c.FollowPod(transcript.Start, pod)
+		c.followPod(transcript.Start, pod)
 		by[app] = candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName}
 	}
 	store := func(app, ip string) {
-		c.Follow(Request{Method: http.MethodPut, Target: "/api/v1/namespaces/ns/services/" + app, Response: fmt.Appendf(nil,
+		c.follow(&history.Request{Method: http.MethodPut, Target: "/api/v1/namespaces/ns/services/" + app, Response: fmt.Appendf(nil,
 			`{"metadata":{"namespace":"ns","name":%q},"spec":{"externalIPs":[%q],"ports":[{"port":80}],"selector":{"app":%[1]q}}}`, app, ip)})
 	}
 	facts := func(app string) bug.Facts {
@@ -75,8 +76,25 @@ func TestAnAddressThatStaysWithItsPreviousServiceIsOneBug(t *testing.T) {
 	if f := facts("foreign"); f.Observed != bug.NonEndpoint || entry.Covers(entry.Requirement, f) {
 		t.Errorf("an answer from a third Service: %+v", f)
 	}
-	c.Follow(Request{Method: http.MethodDelete, Target: "/api/v1/namespaces/ns/services/old"})
+	c.follow(&history.Request{Method: http.MethodDelete, Target: "/api/v1/namespaces/ns/services/old"})
 	if f := facts("old"); f.Observed != bug.NonEndpoint {
 		t.Errorf("an answer from a deleted Service: %+v", f)
 	}
+}
+
+func TestTheModelKnowsAServiceThatTheLogHasForgotten(t *testing.T) {
+	var m Model
+	log := history.Log{Traffic: true, BeforeForgetting: func(h history.History) { m.At(h, func(*Cluster) {}) }}
+	for range 100 {
+		log.Add(history.Action("set-up"))
+	}
+	log.Add(&history.Request{Method: http.MethodPost, Target: servicesPath, Code: 201, Response: serviceJSON("web", `"sessionAffinity":"ClientIP"`)})
+	for passed := make([]history.Passed, 1000); len(log.History().Requests()) > 0; {
+		log.Add(history.Assertion{Passed: passed})
+	}
+	m.At(log.History(), func(c *Cluster) {
+		if got := c.Named("web.n.svc"); got != "sessionAffinity=ClientIP" {
+			t.Errorf("got %q", got)
+		}
+	})
 }

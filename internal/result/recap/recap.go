@@ -1,5 +1,5 @@
-// Package recap turns what a failed check did into the context of its failure: the Services, their backends and the last steps, in the
-// terms of the Kubernetes API. Start with Log for traffic checks and Steps for API checks. Cluster derives the bug.Facts of each probe.
+// Package recap describes the history of a failed check in the terms of the Kubernetes API: its Services, their backends and the last
+// steps. Start with Traffic or API, and with Commands for kubectl. Cluster derives the bug.Facts of each probe.
 package recap
 
 import (
@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -19,6 +20,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/history"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -29,13 +32,34 @@ const (
 	maxBackends = 12
 )
 
-// TrafficPassed is the step that is recorded for a traffic assertion that passed.
-const TrafficPassed = "traffic was as expected"
+// minShownPause is the shortest pause that is listed as a step.
+const minShownPause = 100 * time.Millisecond
 
-// Log records the objects, Pods and steps of a traffic check.
-type Log struct {
-	Nodes []candidate.Node
+// trafficPassed is the step of a traffic assertion that passed.
+const trafficPassed = "traffic was as expected"
 
+// Traffic returns the Services, backends and last steps of a traffic check. It prefers the named Services and those of the failed
+// cases, and sets the Service's name in the Destination of each case.
+func Traffic(h history.History, cases []verdict.Case, services ...string) *verdict.Context {
+	var l summary
+	for _, e := range h.Steps() {
+		l.follow(e)
+	}
+	for i := range cases {
+		l.resolve(&cases[i].Destination)
+		if !cases[i].Met {
+			services = append(services, cases[i].Destination.Name)
+			services = append(services, namePattern.FindAllString(strings.ToLower(cases[i].Subject), -1)...)
+		}
+	}
+	return l.context(services)
+}
+
+var namePattern = regexp.MustCompile(`[-\pL\d]+`)
+
+// summary has the objects, Pods and steps that the history of a traffic check ends with.
+type summary struct {
+	nodes           []candidate.Node
 	objects         []*loggedObject // in the order of their last change
 	serviceVersions []corev1.Service
 	pods            []*pod
@@ -55,76 +79,102 @@ type pod struct {
 	state []string
 }
 
-// Did appends the description of a step that the check performed, unless it repeats the previous step.
-func (l *Log) Did(step string) {
+func (l *summary) follow(e *history.Event) {
+	switch what := e.What.(type) {
+	case history.Pod:
+		l.changedPod(&what)
+	case history.Nodes:
+		l.nodes = what
+	case history.Action:
+		l.did(string(what))
+	case history.Pause:
+		if d := time.Duration(what); d >= minShownPause && e.Within == 0 {
+			l.did(fmt.Sprint("waited ", d))
+		}
+	case history.Assertion:
+		if what.Held {
+			l.did(trafficPassed)
+		}
+	case *history.Request:
+		if what.Accepted() && what.Writes() && !what.CreatesNamespace() {
+			l.wrote(what)
+		} else if what.Method == http.MethodGet && what.Code == http.StatusOK && !what.Watches() {
+			l.read(what)
+		}
+	}
+}
+
+// did appends the description of a step that the check performed, unless it repeats the previous step.
+func (l *summary) did(step string) {
 	l.isSetUpDone = l.isSetUpDone || len(l.objects) > 0
 	if len(l.steps) == 0 || l.steps[len(l.steps)-1] != step {
 		l.steps = append(l.steps, step)
 	}
 }
 
-// addStepAfterSetUp is like Did, but ignores steps during the check's setup, because the failure context shows the resulting objects anyway.
-func (l *Log) addStepAfterSetUp(step string) {
+// addStepAfterSetUp is like did, but ignores steps during the check's setup, because the failure context shows the resulting objects anyway.
+func (l *summary) addStepAfterSetUp(step string) {
 	if l.isSetUpDone {
-		l.Did(step)
+		l.did(step)
 	}
 }
 
-// Started records that the check started a pod.
-func (l *Log) Started(p candidate.Pod) {
-	if p.Name == "" || l.pod(p.Name) != nil {
-		return
-	}
-	l.pods = append(l.pods, &pod{Pod: p})
-	if len(p.Labels) > 0 {
-		l.addStepAfterSetUp(fmt.Sprintf("started pod %s on %s", p.Name, p.Node))
+var stateAfter = map[transcript.Action]string{
+	transcript.Terminate: "terminating", transcript.Kill: "dead without the API server knowing", transcript.Remove: "deleted",
+}
+
+func (l *summary) changedPod(change *history.Pod) {
+	name, known := change.Name, l.pod(change.Name)
+	p := cmp.Or(known, &pod{Pod: change.Pod})
+	switch change.Action {
+	case transcript.Start:
+		if name == "" || known != nil {
+			return
+		}
+		l.pods = append(l.pods, p)
+		if len(p.Labels) > 0 {
+			l.addStepAfterSetUp(fmt.Sprintf("started pod %s on %s", name, p.Node))
+		}
+	case transcript.Ready:
+		p.Unready = false
+		l.did("pod " + name + " became ready")
+	case transcript.Unready:
+		p.Unready = true
+		l.did("pod " + name + " stopped being ready")
+	default:
+		p.state = []string{stateAfter[change.Action]}
+		if p.HostNetwork && len(p.Ports) > 0 { // no Service need list it, so nothing else says what it was
+			name += fmt.Sprintf(", which listened on port %d of %s,", p.Ports[0].Number, p.Node)
+		}
+		l.did("pod " + name + " is " + p.state[0])
 	}
 }
 
-func (l *Log) pod(name string) *pod {
+func (l *summary) pod(name string) *pod {
 	if i := slices.IndexFunc(l.pods, func(p *pod) bool { return p.Name == name }); i >= 0 {
 		return l.pods[i]
 	}
 	return nil
 }
 
-// SetReady records a change of a pod's readiness.
-func (l *Log) SetReady(name string, ready bool) {
-	if p := l.pod(name); p != nil {
-		p.Unready = !ready
-	}
-	l.Did("pod " + name + map[bool]string{true: " became ready", false: " stopped being ready"}[ready])
-}
-
-// Ended records that a pod is in a state such as "terminating".
-func (l *Log) Ended(name, state string) {
-	if p := l.pod(name); p != nil {
-		p.state = []string{state}
-		if p.HostNetwork && len(p.Ports) > 0 { // no Service need list it, so nothing else says what it was
-			name += fmt.Sprintf(", which listened on port %d of %s,", p.Ports[0].Number, p.Node)
-		}
-	}
-	l.Did("pod " + name + " is " + state)
-}
-
-// Wrote records a write that the server has accepted.
-func (l *Log) Wrote(r Request) {
-	kind, namespace, name := r.Object()
+// wrote records a write that the server has accepted.
+func (l *summary) wrote(r *history.Request) {
+	kind, namespace, name := objectOf(r)
 	var stored metav1.PartialObjectMetadata
 	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
 	if kind == "Service" || kind == "EndpointSlice" || kind == "Endpoints" {
-		l.Stored(kind, namespace, name, r.Response, (r.Method == http.MethodDelete || stored.DeletionTimestamp != nil) && len(stored.Finalizers) == 0)
+		l.stored(kind, namespace, name, r.Response, isGone(r, &stored.ObjectMeta))
 		return
 	}
 	if p := l.pod(name); p != nil && kind == "Pod" && stored.Name != "" {
 		p.Labels = stored.Labels
 	}
-	l.Did(r.describe(nil))
+	l.did(describe(r, nil))
 }
 
-// Read records the response to a GET of a Service, which shows what other clients have written, such as the status.
-func (l *Log) Read(r Request) {
-	kind, namespace, name := r.Object()
+// read records the response to a GET of a Service, which shows what other clients have written, such as the status.
+func (l *summary) read(r *history.Request) {
+	kind, namespace, name := objectOf(r)
 	var svc corev1.Service
 	for _, o := range l.objects {
 		if kind == "Service" && o.kind == kind && o.namespace == namespace && o.name == name && json.Unmarshal(r.Response, &svc) == nil && svc.Name == name {
@@ -133,8 +183,8 @@ func (l *Log) Read(r Request) {
 	}
 }
 
-// Stored records the state of an object after a write.
-func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
+// stored records the state of an object after a write.
+func (l *summary) stored(kind, namespace, name string, data []byte, deleted bool) {
 	now, old := &loggedObject{kind, namespace, name, data, deleted}, &loggedObject{deleted: true}
 	if i := slices.IndexFunc(l.objects, func(o *loggedObject) bool { return o.kind == kind && o.namespace == namespace && o.name == name }); i >= 0 {
 		old = l.objects[i]
@@ -144,7 +194,7 @@ func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
 	switch what := kind + " " + name; {
 	case deleted:
 		now.data = old.data
-		l.Did("deleted " + what)
+		l.did("deleted " + what)
 		return
 	case old.deleted:
 		l.addStepAfterSetUp("created " + what)
@@ -154,7 +204,7 @@ func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
 		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // a create cannot set the status, so this update may be part of the setup
 			l.addStepAfterSetUp(step)
 		} else if len(changes) > 0 {
-			l.Did(step)
+			l.did(step)
 		}
 	}
 	var svc corev1.Service
@@ -164,7 +214,7 @@ func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
 }
 
 // settingsOf returns the settings of an object, with each endpoint named after its Pod.
-func (l *Log) settingsOf(o *loggedObject) settings {
+func (l *summary) settingsOf(o *loggedObject) settings {
 	s := settingsOf(o.data)
 	if s == nil {
 		return settings{}
@@ -184,7 +234,7 @@ func (l *Log) settingsOf(o *loggedObject) settings {
 }
 
 // backendsListedIn returns the endpoints of an EndpointSlice or an Endpoints object.
-func (l *Log) backendsListedIn(o *loggedObject) (backends []verdict.Backend, ok bool) {
+func (l *summary) backendsListedIn(o *loggedObject) (backends []verdict.Backend, ok bool) {
 	var listing struct {
 		Endpoints []json.RawMessage
 		Subsets   []struct{ Addresses, NotReadyAddresses []struct{ IP string } }
@@ -229,7 +279,7 @@ func (l *Log) backendsListedIn(o *loggedObject) (backends []verdict.Backend, ok 
 	return backends, true
 }
 
-func (l *Log) backendAt(address string) verdict.Backend {
+func (l *summary) backendAt(address string) verdict.Backend {
 	a, _ := netip.ParseAddr(address) // an invalid address matches no Pod
 	for _, p := range slices.Backward(l.pods) {
 		if slices.Contains(p.Addresses, a) {
@@ -252,8 +302,8 @@ func (p *pod) backend() verdict.Backend {
 	return b
 }
 
-// Resolve sets to.Name and to.Kind from the Service that has, or last had, the address to.Address.
-func (l *Log) Resolve(to *verdict.Place) {
+// resolve sets to.Name and to.Kind from the Service that has, or last had, the address to.Address.
+func (l *summary) resolve(to *verdict.Place) {
 	at, err := netip.ParseAddrPort(to.Address)
 	if err != nil || to.Name != "" {
 		return
@@ -283,10 +333,10 @@ func (l *Log) Resolve(to *verdict.Place) {
 
 var zoneSettingPattern = regexp.MustCompile(`hints.forZones|trafficDistribution|topology`)
 
-// Context returns the last steps and up to maxServices Services. It prefers the Services with the given names, then the most recently changed Services.
-func (l *Log) Context(names ...string) *verdict.Context {
+// context returns the last steps and up to maxServices Services. It prefers the Services with the given names, then the most recently changed Services.
+func (l *summary) context(names []string) *verdict.Context {
 	c := contextWithLastSteps(l.steps)
-	if slices.Equal(l.steps, []string{TrafficPassed}) {
+	if slices.Equal(l.steps, []string{trafficPassed}) {
 		c.Steps = nil
 	}
 	var named, others []*loggedObject
@@ -308,9 +358,9 @@ func (l *Log) Context(names ...string) *verdict.Context {
 	if len(all) > maxServices {
 		c.Notes = append(c.Notes, fmt.Sprintf("the check has %d Services in all", len(all)))
 	}
-	if len(l.Nodes) > 0 && zoneSettingPattern.MatchString(fmt.Sprint(c.Services)) {
+	if len(l.nodes) > 0 && zoneSettingPattern.MatchString(fmt.Sprint(c.Services)) {
 		var zones []string
-		for _, node := range l.Nodes {
+		for _, node := range l.nodes {
 			zones = append(zones, node.Name+" in "+cmp.Or(node.Zone, "none"))
 		}
 		c.Notes = append(c.Notes, joinWithPrefix("zones: ", zones))
@@ -323,7 +373,7 @@ func contextWithLastSteps(steps []string) *verdict.Context {
 	return &verdict.Context{Steps: slices.Clone(steps[earlier:]), Earlier: earlier}
 }
 
-func (l *Log) describeService(o *loggedObject) verdict.Service {
+func (l *summary) describeService(o *loggedObject) verdict.Service {
 	s := verdict.Service{Name: o.name, Deleted: o.deleted, Settings: settingsOf(o.data).list(false)}
 	var svc corev1.Service
 	_ = json.Unmarshal(o.data, &svc) // on error, the selector is empty

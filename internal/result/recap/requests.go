@@ -1,6 +1,7 @@
 package recap
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -11,17 +12,11 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
-
-// Request is an API request with its response. If Action is set, it is instead some other step of the check, which Action describes.
-type Request struct {
-	Method, Target, ContentType string
-	Body, Response              []byte
-	Code                        int
-	Concurrent                  bool
-	Action                      string
-}
 
 var (
 	resourcePathPattern = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/([^/]+))?/([^/]+)(?:/([^/]+))?(?:/(.+))?/?$`)
@@ -31,8 +26,8 @@ var (
 	}
 )
 
-// Object returns the object that the request is about. kind is empty if the path is not an API resource.
-func (r *Request) Object() (kind, namespace, name string) {
+// objectOf returns the object that the request is about. kind is empty if the path is not an API resource.
+func objectOf(r *history.Request) (kind, namespace, name string) {
 	path, _, _ := strings.Cut(r.Target, "?")
 	m := resourcePathPattern.FindStringSubmatch(path)
 	if m == nil {
@@ -47,56 +42,94 @@ func (r *Request) Object() (kind, namespace, name string) {
 	return cmp.Or(kindByResource[m[2]], m[2]), m[1], m[3]
 }
 
-// Accepted reports whether the request succeeded.
-func (r *Request) Accepted() bool { return r.Code/100 == 2 }
+// isGone reports whether a write has removed its object, which the server returned with the given metadata.
+func isGone(r *history.Request, stored *metav1.ObjectMeta) bool {
+	return (r.Method == http.MethodDelete || stored.DeletionTimestamp != nil) && len(stored.Finalizers) == 0
+}
 
 // allocatedValuePattern matches an address or a node port in JSON.
 var allocatedValuePattern = regexp.MustCompile(`"[0-9a-f]*[.:][0-9a-f.:]+"|[nN]odePort":[0-9]+`)
 
-// isRelatedTo reports whether r can affect the later request. That holds for any step that is not a request (Action), and for a successful request that has the
-// same object name, is not about a Service, or returned an address or node port that the later request or its response mentions.
-func (r *Request) isRelatedTo(later *Request) bool {
-	kind, _, name := r.Object()
-	_, _, laterName := later.Object()
-	return name == laterName && r.Accepted() || r.Action != "" || r.Accepted() && (kind != "Service" ||
+// canAffect reports whether r can affect the later request. That holds for a successful request that has the same object name, is not
+// about a Service, or returned an address or node port that the later request or its response mentions.
+func canAffect(r, later *history.Request) bool {
+	kind, _, name := objectOf(r)
+	_, _, laterName := objectOf(later)
+	return r.Accepted() && (name == laterName || kind != "Service" ||
 		slices.ContainsFunc(allocatedValuePattern.FindAll(r.Response, -1), func(value []byte) bool {
-			return strings.Contains(string(later.Body)+string(later.Response), string(value))
+			return bytes.Contains(later.Body, value) || bytes.Contains(later.Response, value)
 		}))
 }
 
-// Steps describes the last writes of an API check, and collapses repeats. It omits requests that are unrelated to the last one, unless
-// keepUnrelated is set. lastIsWrong means that the last request failed the check, and hasGaps that some requests were not recorded.
-func Steps(requests []Request, lastIsWrong, keepUnrelated, hasGaps bool) *verdict.Context {
-	var steps []string
+// API describes the last writes of an API check, up to the wrong response of the failure o. It omits requests that are unrelated to
+// the last one, unless o is about allocation. For such a failure it also gives the relevant range of the cluster.
+func API(h history.History, o *verdict.Outcome, serviceCIDRs []string, nodePorts string) *verdict.Context {
+	wrong := wrongRequest(h, o.Evidence)
+	if len(o.Observations) > 0 {
+		c := &o.Observations[0]
+		isObserved := func(r *history.Request) bool {
+			return r != nil && r.String() == c.Request && r.Code == c.Observed.Status
+		}
+		if !isObserved(wrong) { // the check may have sent more requests after this failure
+			wrong = cmp.Or(lastOf(h.Requests(), isObserved), wrong)
+		}
+	}
+	h = h.UpTo(wrong)
+	allocation := strings.HasPrefix(string(o.Requirement), "alloc-")
+	c := contextWithLastSteps(describeSteps(h, wrong, allocation))
+	addsRange := func(r *history.Request) bool {
+		return r.Method == http.MethodPost && strings.HasSuffix(r.Target, "/servicecidrs")
+	}
+	switch {
+	case !allocation || slices.ContainsFunc(h.Requests(), addsRange):
+	case nodePorts != "" && strings.Contains(string(o.Requirement), "node-port"):
+		c.NodePorts = nodePorts
+	default:
+		c.ServiceCIDRs = serviceCIDRs
+	}
+	return c
+}
+
+// describeSteps describes the writes and actions of h and the wrong request, which may be nil, and collapses repeats.
+func describeSteps(h history.History, wrong *history.Request, keepUnrelated bool) (steps []string) {
+	last := &history.Request{}
+	if requests := h.Requests(); len(requests) > 0 {
+		last = requests[len(requests)-1]
+	}
 	stored := map[string]settings{}
 	shape, repeats := "", 0
-	for i := range requests {
-		r, last := &requests[i], i == len(requests)-1
-		kind, _, name := r.Object()
+	for _, e := range h.Steps() {
+		if action, ok := e.What.(history.Action); ok {
+			steps, shape = append(steps, string(action)), ""
+		}
+		r, ok := e.What.(*history.Request)
+		if !ok || r.CreatesNamespace() {
+			continue
+		}
+		kind, _, name := objectOf(r)
 		was := stored[kind+name]
 		if r.Accepted() && name != "" {
 			stored[kind+name] = settingsOf(r.Response)
 		}
-		if wrong := last && lastIsWrong; !wrong && (r.Method == http.MethodGet || !keepUnrelated && !r.isRelatedTo(&requests[len(requests)-1]) && !last) {
+		if r != wrong && (r.Method == http.MethodGet || !keepUnrelated && r != last && !canAffect(r, last)) {
 			continue
 		}
-		step := cmp.Or(r.Action, r.describe(was))
-		if now := varyingNumberPattern.ReplaceAllString(strings.Replace(step, " ("+concurrentNote+")", "", 1), "") + fmt.Sprint(r.Code); now != shape || last && lastIsWrong {
+		step := describe(r, was)
+		now := varyingNumberPattern.ReplaceAllString(strings.Replace(step, " ("+concurrentNote+")", "", 1), "") + fmt.Sprint(r.Code)
+		if now != shape || r == wrong {
 			shape, repeats = now, 0
 		}
 		count := fmt.Sprint(repeats)
-		if hasGaps && repeats > 50 {
+		if h.Forgotten > 0 && repeats > 50 {
 			count = "hundreds"
 		}
-		repeats++
-		switch {
-		case repeats <= 2:
+		if repeats++; repeats <= 2 {
 			steps = append(steps, step)
-		default:
-			steps[len(steps)-1] = count + " more like it; the last: " + r.describeResponse()
+		} else {
+			steps[len(steps)-1] = count + " more like it; the last: " + describeResponse(r)
 		}
 	}
-	return contextWithLastSteps(steps)
+	return steps
 }
 
 // varyingNumberPattern matches the numbers and addresses in which the requests of a loop differ.
@@ -110,11 +143,11 @@ const concurrentNote = "concurrently"
 var verbByMethod = map[string]string{http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete", http.MethodGet: "get"}
 
 // describe says what the request asks for, and how the server responded. oldSettings are the object's settings before the request.
-func (r *Request) describe(oldSettings settings) string {
-	kind, _, name := r.Object()
+func describe(r *history.Request, oldSettings settings) string {
+	kind, _, name := objectOf(r)
 	path, query, _ := strings.Cut(r.Target, "?")
 	if kind == "" {
-		return r.Method + " " + r.Target + ": " + r.describeResponse()
+		return r.Method + " " + r.Target + ": " + describeResponse(r)
 	}
 	text := strings.TrimSpace(cmp.Or(verbByMethod[r.Method], r.Method) + " " + kind + " " + name)
 	if len(name) > maxStringLength {
@@ -155,11 +188,11 @@ func (r *Request) describe(oldSettings settings) string {
 	case len(r.Body) > 0:
 		text += " with a body of type " + r.ContentType
 	}
-	return text + " → " + r.describeResponse()
+	return text + " → " + describeResponse(r)
 }
 
 // describeResponse describes the status of the response and, for a create, the cluster IPs and up to two node ports that the server chose.
-func (r *Request) describeResponse() string {
+func describeResponse(r *history.Request) string {
 	if r.Code == 0 {
 		return "no response"
 	}

@@ -12,7 +12,7 @@ import (
 // the implementation under test, relative to the start of the timeline.
 type request struct {
 	start, end    time.Duration
-	startUnixNano int64 // the start in Unix nanoseconds; Recorder.Lost uses it to find this request
+	startUnixNano int64 // the start in Unix nanoseconds; it identifies the request of a history.Lost
 	markIndex     int
 	response      response
 }

@@ -1,4 +1,4 @@
-// Package timeline records which backend answered each client during a check, for the report to draw. Start with Recorder.
+// Package timeline shows which backend answered each client during a check, for the report to draw. Start with Of.
 package timeline
 
 import (

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 // parseRequests returns a request for each letter, a millisecond apart. A lowercase letter is the Pod that answers, an uppercase letter is a failure, and "|"
@@ -116,23 +117,28 @@ func probeFrom(client candidate.Client) candidate.Probe {
 	return candidate.Probe{From: client, To: netip.MustParseAddrPort("10.96.0.7:80"), Protocol: corev1.ProtocolTCP}
 }
 
+func newLog() *history.Log { return &history.Log{Traffic: true, Timeline: true} }
+
+func send(l *history.Log, p candidate.Probe, outcomes ...candidate.Outcome) {
+	l.Probed(time.Now(), []candidate.Probe{p}, [][]candidate.Outcome{outcomes})
+}
+
 func TestATimelineStaysWithinItsBounds(t *testing.T) {
-	r := NewRecorder(true)
-	r.Expecting("the Service is created")
+	r := newLog()
+	r.Add(history.Expectation{What: "the Service is created"})
 	clients := 3 * maxLanes
 	for i := range clients {
-		record := r.Sending()
 		outcomes := []candidate.Outcome{answeredAt("a", 0)}
 		if i == clients-1 {
 			outcomes = append(outcomes, answeredAt("b", time.Second)) // the last client switches backends
 		}
-		record([]candidate.Probe{probeFrom(candidate.Client{Gateway: "node-1", Address: i})}, [][]candidate.Outcome{outcomes})
+		send(r, probeFrom(candidate.Client{Gateway: "node-1", Address: i}), outcomes...)
 	}
 	for i := range 2 * maxMarks {
-		r.Expecting(fmt.Sprint("change ", i))
-		r.Sending()([]candidate.Probe{probeFrom(candidate.Client{Gateway: "node-1"})}, [][]candidate.Outcome{{answeredAt("a", time.Minute)}})
+		r.Add(history.Expectation{What: fmt.Sprint("change ", i)})
+		send(r, probeFrom(candidate.Client{Gateway: "node-1"}), answeredAt("a", time.Minute))
 	}
-	timeline, requests := r.Timeline(gatewayAndAddress)
+	timeline, requests := Of(r.History(), true, gatewayAndAddress)
 	if err := timeline.Sound(); err != nil {
 		t.Fatal(err)
 	}
@@ -147,32 +153,29 @@ func TestATimelineStaysWithinItsBounds(t *testing.T) {
 	}
 }
 
-// A change is marked when Changing is called, and named by the next call of Expecting.
+// A change is marked where it begins, and named by the next expectation.
 func TestMarksStandWhereChangesBegin(t *testing.T) {
-	client := candidate.Client{Node: "node-0"}
-	send := func(r *Recorder, outcomes ...candidate.Outcome) {
-		r.Sending()([]candidate.Probe{probeFrom(client)}, [][]candidate.Outcome{outcomes})
-	}
-	r := NewRecorder(true)
-	r.Changing() // adds no mark, because nothing was sent yet
-	r.Expecting("the Service is created")
-	send(r, answeredAt("a", 0))
-	r.Ignore(netip.MustParseAddrPort("10.96.0.9:80"))
-	r.Sending()([]candidate.Probe{{From: client, To: netip.MustParseAddrPort("10.96.0.9:80")}}, [][]candidate.Outcome{{answeredAt("marker", 0)}})
-	r.Passed(time.Second, false) // a polling interval, which adds no mark
-	r.Changing()
-	send(r, answeredAt("a", time.Second))
-	r.Changing()
-	send(r, answeredAt("b", time.Second))
-	r.Passed(time.Hour, true) // adds no mark, because the pending change has no description yet
-	r.Expecting("a pod is replaced")
-	send(r, answeredAt("b", time.Hour+time.Second))
-	r.Passed(3*time.Hour, true)
-	r.Expecting("clients come back")
-	send(r, answeredAt("c", 4*time.Hour+time.Second))
-	r.Changing()
-	send(r, answeredAt("c", 4*time.Hour+2*time.Second)) // the check ends without a name for the change
-	timeline, _ := r.Timeline(gatewayAndAddress)
+	p := probeFrom(candidate.Client{Node: "node-0"})
+	r := newLog()
+	r.Add(history.Change{}) // adds no mark, because nothing was sent yet
+	r.Add(history.Expectation{What: "the Service is created"})
+	send(r, p, answeredAt("a", 0))
+	r.Add(history.Expectation{Helpers: []netip.AddrPort{netip.MustParseAddrPort("10.96.0.9:80")}})
+	send(r, candidate.Probe{From: p.From, To: netip.MustParseAddrPort("10.96.0.9:80")}, answeredAt("marker", 0))
+	r.Add(history.Interval(time.Second)) // a polling interval, which adds no mark
+	r.Add(history.Change{})
+	send(r, p, answeredAt("a", time.Second))
+	r.Add(history.Change{})
+	send(r, p, answeredAt("b", time.Second))
+	r.Add(history.Pause(time.Hour)) // adds no mark, because the pending change has no description yet
+	r.Add(history.Expectation{What: "a pod is replaced"})
+	send(r, p, answeredAt("b", time.Hour+time.Second))
+	r.Add(history.Pause(3 * time.Hour))
+	r.Add(history.Expectation{What: "clients come back"})
+	send(r, p, answeredAt("c", 4*time.Hour+time.Second))
+	r.Add(history.Change{})
+	send(r, p, answeredAt("c", 4*time.Hour+2*time.Second)) // the check ends without a name for the change
+	timeline, _ := Of(r.History(), true, gatewayAndAddress)
 	want := []Mark{{0, "the Service is created"}, {1.001, "a pod is replaced"}, {4*3600 + 1.001, "3h0m0s pass; clients come back"}}
 	if !slices.Equal(timeline.Marks, want) {
 		t.Errorf("marks %v, want %v", timeline.Marks, want)
@@ -185,24 +188,23 @@ func TestMarksStandWhereChangesBegin(t *testing.T) {
 // On a real clock, a request belongs to the last mark before it was sent, whenever its outcome arrives. If the prober's
 // clock is skewed, only its durations are used.
 func TestRequestsOfARealClock(t *testing.T) {
-	r := NewRecorder(false)
-	r.Expecting("the Service is created")
-	record := r.Sending()
+	r := newLog()
+	r.Add(history.Expectation{What: "the Service is created"})
 	began := time.Now()
 	early := answeredBy("a")
 	early.Start = began
-	r.Sending()([]candidate.Probe{probeFrom(candidate.Client{Node: "node-1"})}, [][]candidate.Outcome{{early}})
+	send(r, probeFrom(candidate.Client{Node: "node-1"}), early)
 	for !time.Now().After(began) { // the mark must be later than the request
 	}
-	r.Changing()
+	r.Add(history.Change{})
 	late := answeredBy("b")
 	late.Start = time.Now()
-	r.Expecting("a pod is replaced")
-	record([]candidate.Probe{probeFrom(candidate.Client{Node: "node-0"})}, [][]candidate.Outcome{{early, late}})
+	r.Add(history.Expectation{What: "a pod is replaced"})
+	r.Probed(began, []candidate.Probe{probeFrom(candidate.Client{Node: "node-0"})}, [][]candidate.Outcome{{early, late}})
 	wrong := answeredBy("c")
 	wrong.Start = time.Now().Add(-time.Hour)
-	r.Sending()([]candidate.Probe{probeFrom(candidate.Client{Node: "node-2"})}, [][]candidate.Outcome{{wrong}})
-	timeline, _ := r.Timeline(gatewayAndAddress)
+	send(r, probeFrom(candidate.Client{Node: "node-2"}), wrong)
+	timeline, _ := Of(r.History(), false, gatewayAndAddress)
 	for i, want := range []string{"0:a1", "0:a1 1:b1", "1:c1"} {
 		if got := formatSegments(timeline.Lanes[i].Segments); got != want {
 			t.Errorf("%s: got %s, want %s", timeline.Lanes[i].Client, got, want)
@@ -211,11 +213,12 @@ func TestRequestsOfARealClock(t *testing.T) {
 }
 
 func TestARequestThatWasDroppedAtFirstIsToldSo(t *testing.T) {
-	r := NewRecorder(true)
+	r := newLog()
 	p, o := probeFrom(candidate.Client{Node: "node-0"}), []candidate.Outcome{answeredAt("a", 0), answeredAt("a", time.Second)}
-	r.Sending()([]candidate.Probe{p}, [][]candidate.Outcome{o})
-	r.Lost(&p, &o[1])
-	if timeline, _ := r.Timeline(gatewayAndAddress); formatSegments(timeline.Lanes[0].Segments) != "0:a1 0:dropped1" || timeline.Marks[0].What != "the first requests are sent" {
+	send(r, p, o...)
+	r.Add(history.Lost{Probe: p, Start: o[1].Start})
+	timeline, _ := Of(r.History(), true, gatewayAndAddress)
+	if formatSegments(timeline.Lanes[0].Segments) != "0:a1 0:dropped1" || timeline.Marks[0].What != "the first requests are sent" {
 		t.Errorf("%+v", timeline)
 	}
 }

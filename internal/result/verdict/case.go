@@ -32,7 +32,7 @@ type Case struct {
 	Shrunk bool `json:"shrunk,omitempty"`
 	// Formerly is only in stored reports.
 	Formerly []spec.ID `json:"formerly,omitempty"`
-	// Recording is the *recording.Case of a probe, until its check ends.
+	// Recording is the *transcribe.Case of a probe, until its check ends.
 	Recording any `json:"-"`
 }
 

@@ -1,4 +1,4 @@
-package recording
+package transcribe
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -161,9 +162,9 @@ func (e *excerpt) brokenSpread(answers []candidate.Outcome) (transcript.Spread, 
 // sessionProbe completes p for a client that left its pod too early, or never did.
 func (e *excerpt) sessionProbe(p *transcript.Probe, reported *verdict.Case) *transcript.Probe {
 	before := ""
-	for _, v := range e.events {
-		if earlier, same := e.earlierProbe(v.passed); same {
-			before = earlier.pod
+	for a := range history.All[history.Assertion](e.History) {
+		if earlier, same := e.earlierProbe(a.Passed); same {
+			before = earlier.Pod
 		}
 	}
 	switch observed := reported.Facts.Observed; {

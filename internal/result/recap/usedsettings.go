@@ -1,4 +1,4 @@
-package journal
+package recap
 
 import (
 	"encoding/json"
@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 // maxIndividualCreates is the number of creates above which an allocation check is assumed to take a random sample, whose values vary between runs.
@@ -14,19 +16,16 @@ const maxIndividualCreates = 8
 
 // UsedSettings returns the non-default settings that the check has used in Services and EndpointSlices. The result many is true if the check
 // sent concurrent requests, or created a sample of Services with dynamic addresses.
-func (j *Journal) UsedSettings(allocation bool) (settings []string, many bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
+func UsedSettings(h history.History, allocation bool) (settings []string, many bool) {
 	found, created := map[string]bool{}, 0
-	for _, e := range j.entries {
-		many = many || e.concurrent
-		if !e.writes() || !strings.Contains(e.Target, "/services") && !strings.Contains(e.Target, "/endpointslices") {
+	for _, e := range h.Requests() {
+		many = many || e.Concurrent
+		if !e.Writes() || !strings.Contains(e.Target, "/services") && !strings.Contains(e.Target, "/endpointslices") {
 			continue
 		}
 		if e.Method == http.MethodPost && e.Code == http.StatusCreated {
 			created++
 		}
-		e.Decode()
 		var body any
 		if json.Unmarshal(e.Body, &body) == nil {
 			collectSettings("", body, found)

@@ -1,4 +1,4 @@
-package recording
+package transcribe
 
 import (
 	"cmp"
@@ -15,13 +15,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Case is a probe of an assertion, with what led to it.
 type Case struct {
-	History
+	history.History
 	Nodes    func() []candidate.Node
 	Time     time.Time
 	What     string
@@ -35,9 +36,9 @@ type Case struct {
 // maxCasesToTry bounds the work for a failure with many cases.
 const maxCasesToTry = 8
 
-// Transcribe returns the transcript of the first failed case that a script can repeat, and when the first case failed. services names
+// Traffic returns the transcript of the first failed case that a script can repeat, and when the first case failed. services names
 // the Services that the failure is about, if the check knows them.
-func Transcribe(cases []verdict.Case, services []string, context *verdict.Context) (t *transcript.Transcript, seen time.Time) {
+func Traffic(cases []verdict.Case, services []string, context *verdict.Context) (t *transcript.Transcript, seen time.Time) {
 	cases = slices.DeleteFunc(slices.Clone(cases), func(c verdict.Case) bool { return c.Met || c.Recording == nil })
 	for i := range cases[:min(len(cases), maxCasesToTry)] {
 		c, _ := cases[i].Recording.(*Case)
@@ -57,7 +58,7 @@ func (c *Case) transcribe(reported *verdict.Case, services []string, context *ve
 			t = transcript.Impossible(fmt.Sprint("an internal error occurred while recording the probe: ", cause))
 		}
 	}()
-	if reason := cmp.Or(c.obstacle, unsupported(&c.Probe)); reason != "" {
+	if reason := cmp.Or(c.Obstacle, unsupported(&c.Probe)); reason != "" {
 		return transcript.Impossible(reason)
 	}
 	e := &excerpt{Case: c}
@@ -94,7 +95,7 @@ func unsupported(p *candidate.Probe) string {
 // excerpt is the part of a History that bears on one probe.
 type excerpt struct {
 	*Case
-	// writes has the kept writes by the index of their event, and text all their requests and responses.
+	// writes has the kept writes by the serial number of their event, and text all their requests and responses.
 	writes   map[int]*write
 	text     string
 	pods     []candidate.Pod
@@ -106,11 +107,10 @@ type excerpt struct {
 
 // selectPods keeps the client, the pods that the writes may refer to or select, and those that answered.
 func (e *excerpt) selectPods() {
-	for _, v := range e.events {
-		if v.action != transcript.Start {
+	for p := range history.All[history.Pod](e.History) {
+		if p.Action != transcript.Start {
 			continue
 		}
-		p := v.pod
 		used := p.PodName == e.Probe.From.Pod || slices.ContainsFunc(e.Outcomes, func(o candidate.Outcome) bool { return o.Pod == p.PodName }) ||
 			e.mentions(p.Name) || e.mentions(slices.Collect(maps.Values(p.Labels))...)
 		if p.HostNetwork {
@@ -123,7 +123,7 @@ func (e *excerpt) selectPods() {
 		if !used || slices.ContainsFunc(e.pods, func(q candidate.Pod) bool { return q.PodName == p.PodName }) {
 			continue
 		}
-		e.pods = append(e.pods, *p)
+		e.pods = append(e.pods, p.Pod)
 		if p.Outside || p.Narrow {
 			e.obstacle = "the check needs a backend outside the cluster, or a link with a small MTU"
 		} else if slices.ContainsFunc(e.pods, func(q candidate.Pod) bool { return len(p.Labels)*len(q.Labels) > 0 && q.Namespace != p.Namespace }) {
@@ -157,9 +157,9 @@ func (e *excerpt) nodes() (nodes []transcript.Node) {
 // clientAddresses returns the addresses of the failed probe's client, as far as they are known.
 func (e *excerpt) clientAddresses() (addresses []netip.Addr) {
 	from := e.Probe.From
-	for _, v := range e.events {
-		if v.action == transcript.Start && v.pod.PodName == from.Pod {
-			return v.pod.Addresses
+	for p := range history.All[history.Pod](e.History) {
+		if p.Action == transcript.Start && p.PodName == from.Pod {
+			return p.Addresses
 		}
 	}
 	for _, n := range e.Nodes() {
@@ -167,9 +167,9 @@ func (e *excerpt) clientAddresses() (addresses []netip.Addr) {
 			return n.Addresses
 		}
 	}
-	for _, s := range e.sources {
-		if s.client == from {
-			addresses = append(addresses, s.address)
+	for s := range history.All[history.Source](e.History) {
+		if s.Client == from && s.Address.IsValid() && !slices.Contains(addresses, s.Address) {
+			addresses = append(addresses, s.Address)
 		}
 	}
 	return addresses
@@ -181,29 +181,32 @@ func (e *excerpt) steps(last *transcript.Probe, affinity bool) (steps []transcri
 	pinning, pinnedFlow := &transcript.Probe{}, false
 	written, changed := false, false
 	needed := 0 // the steps after these only wait, as the last probe does anyway
-	for i, v := range e.events {
+	for _, v := range e.Events {
+		pod, isPod := v.What.(history.Pod)
+		pause, _ := v.What.(history.Pause)
+		assertion, _ := v.What.(history.Assertion)
 		switch {
-		case e.writes[i] != nil:
-			steps, written, changed = append(steps, e.writes[i].Step), true, true
-		case v.pod != nil && slices.ContainsFunc(e.pods, func(p candidate.Pod) bool { return p.PodName == v.pod.PodName }):
-			steps, changed = append(steps, transcript.Step{Pod: podOf(v.action, v.pod)}), written
-		case v.pause >= time.Second/2 && written && last.Timeout == 0:
-			steps = append(steps, transcript.Step{Seconds: seconds(v.pause)})
-		case v.what != "":
-			p, same := e.earlierProbe(v.passed)
+		case e.writes[v.Serial] != nil:
+			steps, written, changed = append(steps, e.writes[v.Serial].Step), true, true
+		case isPod && slices.ContainsFunc(e.pods, func(p candidate.Pod) bool { return p.PodName == pod.PodName }):
+			steps, changed = append(steps, transcript.Step{Pod: podOf(pod.Action, &pod.Pod)}), written
+		case time.Duration(pause) >= time.Second/2 && written && last.Timeout == 0:
+			steps = append(steps, transcript.Step{Seconds: seconds(time.Duration(pause))})
+		case assertion.What != "":
+			p, same := e.earlierProbe(assertion.Passed)
 			// A session must be new to test its timeout. Only a flow from a fixed port can begin before its Service.
-			if p == nil || last.Timeout > 0 || !changed && !same || !written && p.probe.SourcePort == 0 {
+			if p == nil || last.Timeout > 0 || !changed && !same || !written && p.Probe.SourcePort == 0 {
 				if changed {
-					steps, changed = append(steps, transcript.Step{What: v.what}), false
+					steps, changed = append(steps, transcript.Step{What: assertion.What}), false
 				}
 				continue
 			}
-			probes := []transcript.Probe{probeOf(&p.probe)}
-			probes[0].Answered = p.answered
-			steps, changed = append(steps, transcript.Step{What: v.what, Probes: probes}), false
-			if (same || !pinnedFlow) && (affinity || p.probe.Connection != "" || p.probe.SourcePort != 0) {
+			probes := []transcript.Probe{probeOf(&p.Probe)}
+			probes[0].Answered = p.Answered
+			steps, changed = append(steps, transcript.Step{What: assertion.What, Probes: probes}), false
+			if (same || !pinnedFlow) && (affinity || p.Probe.Connection != "" || p.Probe.SourcePort != 0) {
 				pinning.Pinned = "" // only the latest pod matters
-				pinning, pinnedFlow, probes[0].Pinned = &probes[0], same, p.pod
+				pinning, pinnedFlow, probes[0].Pinned = &probes[0], same, p.Pod
 			}
 			if !same && !affinity {
 				continue
@@ -217,13 +220,13 @@ func (e *excerpt) steps(last *transcript.Probe, affinity bool) (steps []transcri
 }
 
 // earlierProbe returns the probe that is most like the failed one, among those of its client to the kept Services.
-func (e *excerpt) earlierProbe(passed []Passed) (_ *Passed, same bool) {
-	failed := PassedWith(e.Probe, nil).probe
-	if i := slices.IndexFunc(passed, func(p Passed) bool { return p.probe == failed }); i >= 0 {
+func (e *excerpt) earlierProbe(passed []history.Passed) (_ *history.Passed, same bool) {
+	failed := history.PassedWith(e.Probe, nil).Probe
+	if i := slices.IndexFunc(passed, func(p history.Passed) bool { return p.Probe == failed }); i >= 0 {
 		return &passed[i], true
 	}
 	for i := range passed {
-		if p := &passed[i].probe; p.From == failed.From && p.To.Addr().Is4() == failed.To.Addr().Is4() && unsupported(p) == "" && e.mentions(p.To.Addr().String()) {
+		if p := &passed[i].Probe; p.From == failed.From && p.To.Addr().Is4() == failed.To.Addr().Is4() && unsupported(p) == "" && e.mentions(p.To.Addr().String()) {
 			return &passed[i], false
 		}
 	}

@@ -1,4 +1,4 @@
-package journal
+package history
 
 import (
 	"fmt"
@@ -10,51 +10,49 @@ import (
 	"strings"
 )
 
-// CommandWithServer returns the command, with a note on which API server got the request if there are several.
-func (e *Entry) CommandWithServer() string {
-	if e.Server == "" {
-		return e.Command()
+// Command formats the query for dig.
+func (q Query) Command() string {
+	if q.From.Name != "" {
+		return fmt.Sprintf("dig +search %s %s # in a pod like %s", q.Type, q.Name, q.From)
 	}
-	return e.Command() + " # through the " + e.Server
+	return fmt.Sprintf("dig +search %s %s # in a pod", q.Type, q.Name)
 }
 
-// Command formats the request for kubectl, or for curl if kubectl cannot express it. A DNS query is formatted for dig.
-func (e *Entry) Command() string {
-	if q := e.Question; q.Name != "" {
-		if q.From.Name != "" {
-			return fmt.Sprintf("dig +search %s %s # in a pod like %s", q.Type, q.Name, q.From)
-		}
-		return fmt.Sprintf("dig +search %s %s # in a pod", q.Type, q.Name)
+// Command formats the request for kubectl, or for curl if kubectl cannot express it. A comment names the API server if there are several.
+func (r *Request) Command() string {
+	r.Decode()
+	if r.Server == "" {
+		return r.command()
 	}
-	if name := metadataNamePattern.FindSubmatch(e.Body); name != nil && e.createsNamespace() {
+	return r.command() + " # through the " + r.Server
+}
+
+func (r *Request) command() string {
+	if name := metadataNamePattern.FindSubmatch(r.Body); name != nil && r.CreatesNamespace() {
 		return "kubectl create namespace " + string(name[1])
 	}
-	if command := e.idiomaticCommand(); command != "" {
+	if command := r.idiomaticCommand(); command != "" {
 		return command
 	}
-	raw := fmt.Sprintf("--raw %s", shellQuote([]byte(e.Target)))
+	raw := fmt.Sprintf("--raw %s", shellQuote([]byte(r.Target)))
 	switch {
-	case e.Method == http.MethodGet && len(e.Body) == 0:
+	case r.Method == http.MethodGet && len(r.Body) == 0:
 		return "kubectl get " + raw
-	case e.Method == http.MethodDelete && len(e.Body) == 0:
+	case r.Method == http.MethodDelete && len(r.Body) == 0:
 		return "kubectl delete " + raw
-	case e.Method == http.MethodPost && isJSON(e.ContentType):
-		return "kubectl create " + raw + " -f - <<<" + shellQuote(e.Body)
-	case e.Method == http.MethodPut && isJSON(e.ContentType):
-		return "kubectl replace " + raw + " -f - <<<" + shellQuote(e.Body)
+	case r.Method == http.MethodPost && isJSON(r.ContentType):
+		return "kubectl create " + raw + " -f - <<<" + shellQuote(r.Body)
+	case r.Method == http.MethodPut && isJSON(r.ContentType):
+		return "kubectl replace " + raw + " -f - <<<" + shellQuote(r.Body)
 	}
-	command := fmt.Sprintf("curl -X %s %s", e.Method, shellQuote([]byte(kubectlProxyURL+e.Target)))
-	if len(e.Body) > 0 {
-		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.ContentType, shellQuote(e.Body))
+	command := fmt.Sprintf("curl -X %s %s", r.Method, shellQuote([]byte(kubectlProxyURL+r.Target)))
+	if len(r.Body) > 0 {
+		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", r.ContentType, shellQuote(r.Body))
 	}
 	return command + " # requires a running kubectl proxy"
 }
 
 var metadataNamePattern = regexp.MustCompile(`"metadata":\{"name":"([a-z0-9-]+)"`)
-
-func (e *Entry) createsNamespace() bool {
-	return e.Method == http.MethodPost && e.Target == "/api/v1/namespaces"
-}
 
 const kubectlProxyURL = "http://localhost:8001"
 
@@ -64,8 +62,8 @@ func isJSON(contentType string) bool {
 }
 
 // idiomaticCommand formats a request for Services or EndpointSlices without --raw. It returns "" if no such command is equivalent.
-func (e *Entry) idiomaticCommand() string {
-	path, query, _ := strings.Cut(e.Target, "?")
+func (r *Request) idiomaticCommand() string {
+	path, query, _ := strings.Cut(r.Target, "?")
 	parts, resource := strings.Split(strings.Trim(path, "/"), "/"), "service"
 	if rest, of := strings.CutPrefix(path, "/apis/discovery.k8s.io/v1/"); of {
 		parts, resource = append([]string{"api", "v1"}, strings.Split(strings.Trim(rest, "/"), "/")...), "endpointslice"
@@ -104,20 +102,20 @@ func (e *Entry) idiomaticCommand() string {
 	}
 	patches := map[string]string{"application/json-patch+json": "json", "application/merge-patch+json": "merge", "application/strategic-merge-patch+json": "strategic"}
 	switch {
-	case e.Method == http.MethodPost && name == "" && isJSON(e.ContentType):
-		return "kubectl create" + flags + " -f - <<<" + shellQuote(e.Body)
-	case e.Method == http.MethodPut && isJSON(e.ContentType):
-		return "kubectl replace" + flags + " -f - <<<" + shellQuote(e.Body)
-	case e.Method == http.MethodGet && name == "" && flags == " -n "+parts[3]:
+	case r.Method == http.MethodPost && name == "" && isJSON(r.ContentType):
+		return "kubectl create" + flags + " -f - <<<" + shellQuote(r.Body)
+	case r.Method == http.MethodPut && isJSON(r.ContentType):
+		return "kubectl replace" + flags + " -f - <<<" + shellQuote(r.Body)
+	case r.Method == http.MethodGet && name == "" && flags == " -n "+parts[3]:
 		return "kubectl get " + resource + "s" + flags + " -o yaml"
-	case e.Method == http.MethodGet && name != "":
+	case r.Method == http.MethodGet && name != "":
 		return "kubectl get " + resource + flags + name + " -o yaml"
-	case e.Method == http.MethodDelete && name != "" && len(e.Body) == 0:
+	case r.Method == http.MethodDelete && name != "" && len(r.Body) == 0:
 		return "kubectl delete " + resource + flags + name
-	case e.Method == http.MethodPatch && strings.HasPrefix(e.ContentType, "application/apply-patch"):
-		return "kubectl apply --server-side" + flags + " -f - <<<" + shellQuote(e.Body)
-	case e.Method == http.MethodPatch && patches[e.ContentType] != "":
-		return "kubectl patch " + resource + flags + name + " --type=" + patches[e.ContentType] + " -p " + shellQuote(e.Body)
+	case r.Method == http.MethodPatch && strings.HasPrefix(r.ContentType, "application/apply-patch"):
+		return "kubectl apply --server-side" + flags + " -f - <<<" + shellQuote(r.Body)
+	case r.Method == http.MethodPatch && patches[r.ContentType] != "":
+		return "kubectl patch " + resource + flags + name + " --type=" + patches[r.ContentType] + " -p " + shellQuote(r.Body)
 	}
 	return ""
 }

@@ -1,4 +1,4 @@
-package recording
+package transcribe
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -55,20 +56,20 @@ func countPods(os outcomes) int {
 	return len(pods)
 }
 
-func (l *Log) create(resource, name, body, response string) {
-	l.Wrote(func() transcript.Step {
-		return transcript.Step{
-			Request:  &transcript.Request{Method: "POST", Target: "/namespaces/n/" + resource, Body: body},
-			Response: &transcript.Response{Code: 201, Body: fmt.Sprintf(`{"metadata":{"name":%q},"spec":{%s}}`, name, response)},
-		}
+type testLog struct{ history.Log }
+
+func (l *testLog) create(resource, name, body, response string) {
+	l.Add(&history.Request{
+		Method: "POST", Target: "/namespaces/n/" + resource, Body: []byte(body),
+		Code: 201, Response: fmt.Appendf(nil, `{"metadata":{"name":%q},"spec":{%s}}`, name, response),
 	})
 }
 
 // newLog has the Service web, with session affinity and the endpoints a and b.
-func newLog() *Log {
-	l := &Log{}
+func newLog() *testLog {
+	l := &testLog{history.Log{Traffic: true}}
 	for _, p := range []candidate.Pod{podA, podB, client, idle} {
-		l.ChangedPod(transcript.Start, p)
+		l.Add(history.Pod{Action: transcript.Start, Pod: p})
 	}
 	l.create("services", "web", `{"metadata":{"uid":"1"},"spec":{"sessionAffinity":"ClientIP","loadBalancerSourceRanges":["10.1.0.0/16","10.2.0.0/16"]}}`,
 		`"clusterIP":"10.96.0.9","sessionAffinityConfig":{"clientIP":{"timeoutSeconds":10}}`)
@@ -76,12 +77,12 @@ func newLog() *Log {
 	return l
 }
 
-func (l *Log) fail(reported verdict.Case, met, few func(outcomes) bool, services []string, observed ...candidate.Outcome) *transcript.Transcript {
+func (l *testLog) fail(reported verdict.Case, met, few func(outcomes) bool, services []string, observed ...candidate.Outcome) *transcript.Transcript {
 	reported.Recording = &Case{
 		History: l.History(), Nodes: func() []candidate.Node { return []candidate.Node{{Name: "node", Zone: "z"}, {Name: "other"}} }, What: "it fails",
 		Probe: probe, Outcomes: repeated(probe.Count, observed...), Met: met, MetByFew: few,
 	}
-	t, _ := Transcribe([]verdict.Case{reported}, services, &verdict.Context{})
+	t, _ := Traffic([]verdict.Case{reported}, services, &verdict.Context{})
 	return t
 }
 
@@ -125,7 +126,7 @@ func TestASessionIsComparedWithTheEarlierProbe(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", observed, got, want)
 		}
 	}
-	l.Probed("it is created", []Passed{PassedWith(probe, outcomes{by(podA)})})
+	l.Add(history.Assertion{What: "it is created", Passed: []history.Passed{history.PassedWith(probe, outcomes{by(podA)})}})
 	moved := l.fail(verdict.Case{Observed: verdict.Observation{Results: []verdict.Tally{{}}}}, both, both, nil, by(podB))
 	if got, pinned := lastProbe(moved), moved.Steps[len(moved.Steps)-2].Probes[0].Pinned; got != "a:8080" || pinned != "a" {
 		t.Errorf("got %q for a client that is pinned to %q", got, pinned)
@@ -157,13 +158,19 @@ func TestATranscriptHasOnlyWhatBearsOnTheProbe(t *testing.T) {
 	}
 }
 
-func TestTheLogIsBounded(t *testing.T) {
+func TestAHistoryWithAGapGivesOnlyAWholeScript(t *testing.T) {
 	l := newLog()
-	early := l.History()
-	for range 100 {
-		l.Probed("it changes", make([]Passed, maxSize/10))
+	for passed := make([]history.Passed, 1000); l.History().Forgotten == 0; {
+		l.Add(history.Assertion{Passed: passed})
 	}
-	if n := len(l.History().events); n > 4+10 || l.History().events[0].pod == nil || len(early.events) != 6 || early.events[5].write == nil {
-		t.Errorf("%d events are left, and an earlier history has %d", n, len(early.events))
+	if got := l.fail(verdict.Case{}, answeredBy(podA), answeredBy(podA), nil, dropped); got.Obstacle != history.TooManyRequests {
+		t.Errorf("a Service from before the gap has the transcript %+v", got)
+	}
+	if got := API(l.History(), ""); got.Obstacle != history.TooManyRequests {
+		t.Errorf("the requests have the transcript %+v", got)
+	}
+	l.create("services", "again", `{"endpoints":["10.1.0.1"]}`, `"clusterIP":"10.96.0.9"`)
+	if got := lastProbe(l.fail(verdict.Case{}, answeredBy(podA), answeredBy(podA), nil, dropped)); got != "a:8080" {
+		t.Errorf("a Service from after the gap has the probe %q", got)
 	}
 }

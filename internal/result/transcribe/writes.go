@@ -1,4 +1,4 @@
-package recording
+package transcribe
 
 import (
 	"encoding/json"
@@ -17,6 +17,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -32,9 +33,8 @@ type write struct {
 	timeout         int // of session affinity, as stored
 }
 
-func decode(v *event) *write {
-	w := &write{Step: v.write(), aside: v.aside}
-	w.Seconds, w.Concurrent = 0, false
+func decode(r *history.Request, aside bool) *write {
+	w := &write{Step: stepOf(r, false), aside: aside}
 	var stored corev1.Service
 	_ = json.Unmarshal([]byte(w.Request.Body), &w.body) // a JSON patch is no object, and is repeated as it is
 	_ = json.Unmarshal([]byte(w.Response.Body), &stored)
@@ -70,12 +70,13 @@ const (
 func (e *excerpt) selectWrites(services []string, context *verdict.Context) {
 	e.writes = map[int]*write{}
 	all, to := map[string]bool{}, e.Probe.To
-	for i := range e.events {
-		if e.events[i].write == nil {
+	for _, v := range e.After(e.Forgotten) {
+		r, ok := v.What.(*history.Request)
+		if !ok || !r.Accepted() || !r.Writes() || r.CreatesNamespace() {
 			continue
 		}
-		w := decode(&e.events[i])
-		e.writes[i] = w
+		w := decode(r, v.Aside)
+		e.writes[v.Serial] = w
 		if w.is("services") && !w.aside {
 			all[w.service] = true
 		}
@@ -108,8 +109,8 @@ func (e *excerpt) selectWrites(services []string, context *verdict.Context) {
 		e.makePortable(w)
 		e.text += w.text()
 	}
-	if len(e.writes) > maxWrites {
-		e.obstacle = "the check needs hundreds of requests or more"
+	if len(e.writes) > maxWrites || e.Forgotten > 0 && e.service == "" {
+		e.obstacle = history.TooManyRequests
 	}
 }
 
