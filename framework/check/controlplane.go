@@ -241,9 +241,6 @@ const namespacePrefix = "conformance-"
 
 func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
 	name := fmt.Sprintf(namespacePrefix+"%s-%d-%d", harness.Active.RunID, ginkgo.GinkgoParallelProcess(), namespaceSerial.Add(1))
-	if harness.Active.Again != nil { // that of the first attempt may not be gone yet
-		name += "-again"
-	}
 	if harness.Active.Round > 0 {
 		name += "-" + strconv.Itoa(harness.Active.Round)
 	}

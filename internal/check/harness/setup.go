@@ -44,8 +44,6 @@ type Setup struct {
 	SelectRange func(d Declaration, serviceCIDR string) bool
 	// Take is asked before each selected check starts, and says whether this process runs it. nil runs all.
 	Take func() bool
-	// Again are names of checks that run a second time; only these run. nil is the first attempt of all.
-	Again []string
 	// Round counts how often the workers were restarted. It keeps the namespaces of each round apart.
 	Round int
 	// Priorities, by DisplayName, replace the default order of the checks. The highest starts first.

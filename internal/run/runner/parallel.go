@@ -21,9 +21,8 @@ import (
 )
 
 // runParallel lets Ginkgo's own runner start this binary as its workers. The candidate stays here. The workers reach it
-// over loopback and send their results the same way. again are names of checks that run a second time; nil runs all
-// that are selected.
-func runParallel(ctx context.Context, o Options, again []string) error {
+// over loopback and send their results the same way.
+func runParallel(ctx context.Context, o Options) error {
 	var commands sync.RWMutex // each command of --on-failure holds it for reading
 	defer commands.Lock()     // none may outlive this process, or start later
 	onFailure := func(asking context.Context, c remote.FailedCheck) string {
@@ -34,8 +33,8 @@ func runParallel(ctx context.Context, o Options, again []string) error {
 		defer context.AfterFunc(asking, kill)()
 		return o.runOnFailure(running, c.Check, c.Namespace, c.Access)
 	}
-	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again, Batch: o.batch, Round: o.round,
-		AskFailed: o.Failed != nil, failed: o.Failed, triggers: o.triggers, onFailure: onFailure},
+	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives,
+		Batch: o.batch, Round: o.round, AskFailed: o.Failed != nil, failed: o.Failed, triggers: o.triggers, onFailure: onFailure},
 		func(raw json.RawMessage) { decodeEvent(raw, o.Sink) })
 	if err != nil {
 		return fmt.Errorf("start the server for parallel workers: %w", err)

@@ -381,7 +381,7 @@ func repeatHeld(ctx context.Context, o Options, held *attempts) error {
 				continue
 			}
 			o.batch.Only, o.round, o.Parallel = names, o.round+1, min(workers, len(names))
-			err := runParallel(ctx, o, nil)
+			err := runParallel(ctx, o)
 			if o.Supervisor != nil && o.Supervisor.Crashed() != nil {
 				o.Unexplained(o.Supervisor.Crashed())
 				return err
@@ -444,7 +444,7 @@ func runAll(ctx context.Context, o Options) error {
 	case o.Parallel > 1 && o.round == 0 && o.Replica != nil:
 		return runReplicated(ctx, o)
 	case o.Parallel > 1 || o.round > 0: // Ginkgo runs once per process
-		return runParallel(ctx, o, nil)
+		return runParallel(ctx, o)
 	}
 	runHere(ctx, &o, nil)
 	return nil
@@ -520,7 +520,6 @@ type settings struct {
 	Outlives  bool      `json:"outlives,omitempty"`
 	Batch     batch     `json:"batch,omitzero"`
 	Round     int       `json:"round,omitempty"`
-	Again     []string  `json:"again,omitempty"` // names of checks, see check.Setup
 	// AskFailed says that Options.Failed is set.
 	AskFailed bool `json:"askFailed,omitempty"`
 	failed    func() []spec.ID

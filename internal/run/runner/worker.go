@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -69,10 +68,6 @@ func Work() int {
 	inRange := setup.SelectRange
 	setup.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
 		return s.Batch.has(result.DisplayName(d.Name, serviceCIDR)) && (inRange == nil || inRange(d, serviceCIDR))
-	}
-	if setup.Again = s.Again; s.Again != nil {
-		selects := setup.Select
-		setup.Select = func(d harness.Declaration) bool { return slices.Contains(s.Again, d.Name) && selects(d) }
 	}
 	if !harness.RunConfigured(&noTest{}, setup, suite, reporter) {
 		return 1
