@@ -71,7 +71,7 @@ func run(write bool) error {
 
 // generatedFiles returns the text of each generated file, by its path in the repository.
 func generatedFiles() (map[string]string, error) {
-	readme, readmeErr := pageWithFigures("README.md")
+	readme, readmeErr := readmeWithFigures()
 	cases, casesErr := differential.Recorded()
 	mapping, mappingErr := parity.Load()
 	indexName, index, indexErr := catalogues.Generate(fixtures.Files, harness.Plan(harness.All()).Index())
