@@ -1,7 +1,6 @@
 package check
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/netip"
@@ -12,12 +11,14 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -45,7 +46,7 @@ func (cp *ControlPlane) Claims(feature string) bool {
 // MayUse reports whether a Service with these options uses only claimed features. Table-driven checks use it to skip entries,
 // because a request with an unclaimed feature would end the whole check as not applicable.
 func (cp *ControlPlane) MayUse(options ...ServiceOption) bool {
-	return !slices.ContainsFunc(featuresOf("", encode(Service("trial", options...)), nil), func(f string) bool { return !harness.Usable(f) })
+	return !slices.ContainsFunc(servicefield.Features(Service("trial", options...)), func(f string) bool { return !harness.Usable(f) })
 }
 
 var featureUsesLock sync.Mutex
@@ -87,31 +88,12 @@ func unclaimedReason(features ...string) string {
 	return fmt.Sprintf("it uses %s, which is not claimed or declared", strings.Join(features, ", "))
 }
 
-// featureWords are the words that reveal the use of a feature in a request body, whatever its encoding.
-var featureWords = map[string][]string{
-	spec.FeatureExternalIPs:         {"externalIPs"},
-	spec.FeatureExternalName:        {"ExternalName"},
-	spec.FeatureHealthCheckNodePort: {"healthCheckNodePort"},
-	spec.FeatureLoadBalancer:        {"LoadBalancer"},
-	spec.FeatureNodePort:            {"NodePort", "nodePort"},
-	spec.FeatureSCTP:                {"SCTP"},
-	spec.FeatureSessionAffinity:     {"ClientIP"},
-	spec.FeatureSourceRanges:        {"loadBalancerSourceRanges"},
-	spec.FeatureTrafficDistribution: {"trafficDistribution"},
-}
-
-// headlessSpellings are the spellings of a headless Service in a JSON or YAML request body.
-var headlessSpellings = [][]byte{[]byte(`"clusterIP":"None"`), []byte(`"clusterIP": "None"`), []byte("clusterIP: None")}
-
-func featuresOf(contentType string, body []byte, options []RequestOption) (features []string) {
-	for feature, words := range featureWords {
-		if slices.ContainsFunc(words, func(w string) bool { return transport.ContainsWord(body, w) }) {
-			features = append(features, feature)
-		}
+// featuresOf returns the optional features that a request needs, sorted.
+func featuresOf(contentType string, body []byte, options []RequestOption) []string {
+	if contentType == runtime.ContentTypeProtobuf {
+		body = apiclient.ProtobufToJSON(body)
 	}
-	if slices.ContainsFunc(headlessSpellings, func(form []byte) bool { return bytes.Contains(body, form) }) {
-		features = append(features, spec.FeatureHeadlessService)
-	}
+	features := servicefield.Features(servicefield.Decode(body)...)
 	if strings.HasPrefix(contentType, string(types.ApplyPatchType)) {
 		features = append(features, spec.FeatureServerSideApply)
 	}

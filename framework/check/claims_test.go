@@ -24,7 +24,7 @@ func TestFeaturesOfRequests(t *testing.T) {
 		{json, string(encode(Service("app", Headless()))), nil, []string{spec.FeatureHeadlessService}},
 		{json, `{"spec":{"ports":[{"port":80,"nodePort":30080}]}}`, nil, []string{spec.FeatureNodePort}},
 		{json, `{"spec":{"allocateLoadBalancerNodePorts":false,"sessionAffinity":"None"}}`, nil, nil},
-		{merge, `{"spec":{"externalIPs":null,"type":"LoadBalancer"}}`, nil, []string{spec.FeatureExternalIPs, spec.FeatureLoadBalancer}},
+		{merge, `{"spec":{"externalIPs":null,"type":"LoadBalancer"}}`, nil, []string{spec.FeatureLoadBalancer}},
 		{json, `[{"op":"replace","path":"/spec/sessionAffinity","value":"ClientIP"}]`, nil, []string{spec.FeatureSessionAffinity}},
 		{apply, "spec:\n  clusterIP: None\n  ports: [{port: 80, protocol: SCTP}]\n", nil, []string{spec.FeatureHeadlessService, spec.FeatureSCTP, spec.FeatureServerSideApply}},
 		{json, `{}`, []RequestOption{DryRun(), FieldValidation("Warn")}, []string{spec.FeatureDryRun, spec.FeatureFieldValidation}},

@@ -152,7 +152,7 @@ func (s *Subject) completeFacts(c *verdict.Case) {
 		f.Value = ""
 	}
 	if svc, ok := s.object.(*corev1.Service); ok && svc != nil {
-		f.When = recap.ServiceSettings(svc)
+		f.When = bug.SettingsOf(svc)
 	}
 	if s.response != nil && f.Request == "" {
 		request := s.response.facts("")

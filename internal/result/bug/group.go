@@ -110,7 +110,7 @@ func (g *group) derivePattern() {
 		case name == "ports" && !isAPI: // nearly all test Services have several ports, so keep "ports=several" only with evidence that it matters
 			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failedCases, func(f Facts) bool { return f.Breaks != "" })
 		}
-		return !settingDefinitions[name].isIncidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
+		return !settingDefinitions[name].Incidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
 	})
 	if !matters(Pattern{From: g.From}) {
 		g.From = ""

@@ -115,7 +115,7 @@ func (p Pattern) Problems() (problems []error) {
 	}
 	for name, value := range p.When.all {
 		if s, ok := settingDefinitions[name]; ok {
-			oneOf("when: "+name, s.values, value)
+			oneOf("when: "+name, s.Values, value)
 		} else {
 			problems = append(problems, fmt.Errorf("when: unknown setting %q; docs/reference/known-deviations.md lists them", name))
 		}

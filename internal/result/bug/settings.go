@@ -7,66 +7,70 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
 )
 
 // Settings describe a Service, its endpoints and a request, as a Set of "name=value" pairs. In JSON and YAML they are a mapping.
 type Settings string
 
-// settingDefinition describes a property of a Service, its endpoints or a request that can trigger a bug.
-type settingDefinition struct {
-	// values lists the valid values. The first is the default, which Settings does not store.
-	values []string
-	// isIncidental marks a setting that many checks use for unrelated reasons. It becomes part of a traffic bug's pattern only if the requirement, or a case
-	// without the setting, passed in the same run.
-	isIncidental bool
+// settingDefinitions defines all settings by name: those of a Service's fields, and the following ones of its history, its endpoints
+// and the request. Users' files depend on these names and values, so never rename or remove one.
+var settingDefinitions = withFieldSettings([]servicefield.Setting{
+	essentialSetting("dryRun", "false", "true"),
+	essentialSetting("hints", "unset", "set"),
+	essentialSetting("protocol", "TCP", "UDP", "SCTP"),
+	essentialSetting("subresource", "none", "status"),
+
+	incidentalSetting("connection", "new", "reused"),
+	incidentalSetting("deleted", "false", "true"),
+	incidentalSetting("endpointSlices", "one", "several"),
+	incidentalSetting("endpoints", "some", "none"),
+	incidentalSetting("endpointsChanged", "false", "true"),
+	incidentalSetting("hairpin", "false", "true"),
+	incidentalSetting("hostNetwork", "false", "true"),
+	incidentalSetting("ipFamily", "IPv4", "IPv6"),
+	incidentalSetting("localEndpoints", "some", "none"),
+	incidentalSetting("recreated", "false", "true"),
+	incidentalSetting("terminatingEndpoints", "none", "some"),
+	incidentalSetting("unreadyEndpoints", "none", "some"),
+	incidentalSetting("updated", "false", "true"),
+})
+
+func essentialSetting(name string, values ...string) servicefield.Setting {
+	return servicefield.Setting{Name: name, Values: values}
 }
 
-func essentialSetting(values ...string) settingDefinition { return settingDefinition{values: values} }
-func incidentalSetting(values ...string) settingDefinition {
-	return settingDefinition{values: values, isIncidental: true}
+func incidentalSetting(name string, values ...string) servicefield.Setting {
+	return servicefield.Setting{Name: name, Values: values, Incidental: true}
 }
 
-// settingDefinitions defines all settings. Users' files depend on these names and values, so never rename or remove one.
-var settingDefinitions = map[string]settingDefinition{
-	"allocateLoadBalancerNodePorts": essentialSetting("true", "false"),
-	"appProtocol":                   essentialSetting("unset", "set"),
-	"clusterIP":                     essentialSetting("set", "None"),
-	"dryRun":                        essentialSetting("false", "true"),
-	"externalTrafficPolicy":         essentialSetting("Cluster", "Local"),
-	"hints":                         essentialSetting("unset", "set"),
-	"internalTrafficPolicy":         essentialSetting("Cluster", "Local"),
-	"ipMode":                        essentialSetting("VIP", "Proxy"),
-	"loadBalancerSourceRanges":      essentialSetting("unset", "set"),
-	"protocol":                      essentialSetting("TCP", "UDP", "SCTP"),
-	"publishNotReadyAddresses":      essentialSetting("false", "true"),
-	"sessionAffinity":               essentialSetting("None", "ClientIP"),
-	"subresource":                   essentialSetting("none", "status"),
-	"targetPort":                    essentialSetting("number", "name"),
-	"trafficDistribution":           essentialSetting("unset", "set"),
+func withFieldSettings(settings []servicefield.Setting) map[string]servicefield.Setting {
+	byName := map[string]servicefield.Setting{}
+	for _, s := range settings {
+		byName[s.Name] = s
+	}
+	for _, f := range servicefield.All {
+		if f.Setting.Name != "" {
+			byName[f.Setting.Name] = f.Setting
+		}
+	}
+	return byName
+}
 
-	"connection":           incidentalSetting("new", "reused"),
-	"deleted":              incidentalSetting("false", "true"),
-	"dualStack":            incidentalSetting("false", "true"),
-	"endpointSlices":       incidentalSetting("one", "several"),
-	"endpoints":            incidentalSetting("some", "none"),
-	"endpointsChanged":     incidentalSetting("false", "true"),
-	"externalIPs":          incidentalSetting("unset", "set"),
-	"hairpin":              incidentalSetting("false", "true"),
-	"hostNetwork":          incidentalSetting("false", "true"),
-	"ipFamily":             incidentalSetting("IPv4", "IPv6"),
-	"localEndpoints":       incidentalSetting("some", "none"),
-	"ports":                incidentalSetting("one", "several"),
-	"recreated":            incidentalSetting("false", "true"),
-	"terminatingEndpoints": incidentalSetting("none", "some"),
-	"timeoutSeconds":       incidentalSetting("default", "set"),
-	"type":                 incidentalSetting("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"),
-	"unreadyEndpoints":     incidentalSetting("none", "some"),
-	"updated":              incidentalSetting("false", "true"),
+// SettingsOf returns the settings of svc that can trigger a bug, such as its type and traffic policies.
+func SettingsOf(svc *corev1.Service) (s Settings) {
+	for _, f := range servicefield.All {
+		s.Set(f.Setting.Name, f.SettingOf(svc))
+	}
+	return s
 }
 
 // Set adds a setting, unless the value is its default or invalid.
 func (s *Settings) Set(name, value string) {
-	if slices.Index(settingDefinitions[name].values, value) > 0 {
+	if slices.Index(settingDefinitions[name].Values, value) > 0 {
 		s.insert(name + "=" + value)
 	}
 }
@@ -88,7 +92,7 @@ func (s *Settings) insert(pair string) {
 // Flag sets the named two-valued setting to its non-default value if the parameter on is true. Otherwise it does nothing.
 func (s *Settings) Flag(name string, on bool) {
 	if on {
-		s.Set(name, settingDefinitions[name].values[1])
+		s.Set(name, settingDefinitions[name].Values[1])
 	}
 }
 
@@ -99,7 +103,7 @@ func (s Settings) Get(name string) string {
 			return value
 		}
 	}
-	return cmp.Or(settingDefinitions[name].values...)
+	return cmp.Or(settingDefinitions[name].Values...)
 }
 
 func (s Settings) all(yield func(name, value string) bool) {
@@ -130,13 +134,13 @@ func (s Settings) filter(keep func(name, value string) bool) (kept Settings) {
 
 // Essential returns s without the incidental settings, which many checks use for unrelated reasons and which therefore say little about a bug.
 func (s Settings) Essential() Settings {
-	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].isIncidental })
+	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].Incidental })
 }
 
 // Defined returns s without the settings that only earlier releases had.
 func (s Settings) Defined() (kept Settings) {
 	for name, value := range s.all {
-		if settingDefinitions[name].values != nil {
+		if settingDefinitions[name].Values != nil {
 			kept.insert(name + "=" + value)
 		}
 	}

@@ -19,38 +19,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// ServiceSettings returns the settings of svc that can trigger a bug, such as its type and traffic policies.
-func ServiceSettings(svc *corev1.Service) (s bug.Settings) {
-	spec := &svc.Spec
-	s.Set("type", string(spec.Type))
-	s.Set("clusterIP", spec.ClusterIP)
-	s.Set("sessionAffinity", string(spec.SessionAffinity))
-	s.Set("externalTrafficPolicy", string(spec.ExternalTrafficPolicy))
-	if p := spec.InternalTrafficPolicy; p != nil {
-		s.Set("internalTrafficPolicy", string(*p))
-	}
-	if c := spec.SessionAffinityConfig; c != nil && c.ClientIP != nil && c.ClientIP.TimeoutSeconds != nil {
-		s.Flag("timeoutSeconds", *c.ClientIP.TimeoutSeconds != corev1.DefaultClientIPServiceAffinitySeconds)
-	}
-	s.Flag("allocateLoadBalancerNodePorts", !*cmp.Or(spec.AllocateLoadBalancerNodePorts, new(true)))
-	s.Flag("dualStack", len(spec.IPFamilies) > 1)
-	s.Flag("externalIPs", len(spec.ExternalIPs) > 0)
-	s.Flag("loadBalancerSourceRanges", len(spec.LoadBalancerSourceRanges) > 0)
-	s.Flag("ports", len(spec.Ports) > 1)
-	s.Flag("publishNotReadyAddresses", spec.PublishNotReadyAddresses)
-	s.Flag("trafficDistribution", spec.TrafficDistribution != nil)
-	for _, p := range spec.Ports {
-		s.Flag("appProtocol", p.AppProtocol != nil)
-		s.Flag("targetPort", p.TargetPort.StrVal != "")
-	}
-	for _, in := range svc.Status.LoadBalancer.Ingress {
-		s.Flag("ipMode", in.IPMode != nil && *in.IPMode == corev1.LoadBalancerIPModeProxy)
-	}
-	return s
-}
-
 func (s *trackedService) settings() bug.Settings {
-	when := ServiceSettings(&s.Service)
+	when := bug.SettingsOf(&s.Service)
 	when.Flag("deleted", s.deleted)
 	when.Flag("recreated", s.recreated)
 	when.Flag("updated", s.updated)
@@ -63,7 +33,7 @@ func (c *Cluster) Shared() bug.Settings {
 	var all []bug.Settings
 	for _, s := range c.services {
 		if s.Name != "" {
-			all = append(all, ServiceSettings(&s.Service))
+			all = append(all, bug.SettingsOf(&s.Service))
 		}
 	}
 	return bug.Common(all...).Essential()
@@ -182,7 +152,7 @@ func RequestFacts(r *history.Request, field string) bug.Facts {
 	var svc corev1.Service
 	_ = json.Unmarshal(data, &svc) // a body that is not a Service has no settings
 	path, query, _ := strings.Cut(r.Target, "?")
-	f.When = ServiceSettings(&svc)
+	f.When = bug.SettingsOf(&svc)
 	f.When.Flag("subresource", strings.HasSuffix(path, "/status"))
 	f.When.Flag("dryRun", strings.Contains(query, "dryRun="))
 	var value any

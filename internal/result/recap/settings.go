@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -28,11 +29,13 @@ var bookkeepingFields = []string{
 }
 
 // defaultSettings are the values that the API server defaults in a Service, and the values that checks normally set in an endpoint.
-var defaultSettings = settings{
-	"type": "ClusterIP", "sessionAffinity": "None", "sessionAffinityConfig.clientIP.timeoutSeconds": "10800", "internalTrafficPolicy": "Cluster",
-	"externalTrafficPolicy": "Cluster", "ipFamilyPolicy": "SingleStack", "ipFamilies": "[IPv4]", "allocateLoadBalancerNodePorts": "true",
-	"ready": "true", "serving": "true", "terminating": "false", "addressType": "IPv4",
-}
+var defaultSettings = func() settings {
+	defaults := settings{"ready": "true", "serving": "true", "terminating": "false", "addressType": "IPv4"}
+	for _, f := range servicefield.All {
+		defaults[strings.TrimPrefix(f.Path, "spec.")] = f.Default
+	}
+	return defaults
+}()
 
 // settingsOf returns the settings of an object or a merge patch in JSON, or nil for anything else.
 func settingsOf(data []byte) settings {
