@@ -48,7 +48,6 @@ const (
 	Conformant    = result.Conformant
 	NonConformant = result.NonConformant
 	Unknown       = result.Unknown       // the environment failed
-	Blocked       = result.Blocked       // failed or unknown, and explained by the failure of another requirement
 	NotJudged     = result.NotJudged     // the requirement applies, but the run could not test it
 	NotApplicable = result.NotApplicable // the requirement does not apply to the implementation
 )

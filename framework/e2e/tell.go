@@ -61,7 +61,7 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 	}
 }
 
-// reportUnmetVerdict reports a requirement that failed, that depends on another failed requirement (Blocked), or whose check was inconclusive.
+// reportUnmetVerdict reports a requirement that failed or was inconclusive, with its probable cause if it has one.
 func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdict result.Verdict) {
 	t.Helper()
 	level := spec.Default().Get(id).Level
@@ -72,12 +72,12 @@ func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdi
 	switch {
 	case verdict == result.NonConformant && c.KnownDeviation != nil:
 		t.Logf("known deviation: %s: %s", c.DisplayName(), c.KnownDeviation.Reason)
+	case len(c.BlockedBy[id]) > 0:
+		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(verdict), level, c.DisplayName(), plaintext.List(c.BlockedBy[id]))
 	case verdict == result.NonConformant:
 		var text strings.Builder
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("failed (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
-	case verdict == result.Blocked:
-		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(c.ResultOn(id)), level, c.DisplayName(), plaintext.List(c.BlockedBy[id]))
 	case c.Failure != nil:
 		fail("inconclusive (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.DisplayName(), c.Line())
 	case c.Interrupted():

@@ -160,7 +160,7 @@ func (s *series) showBoth(name string) {
 func onlyUndecided(verdicts map[result.Verdict][]int) bool {
 	decided := 0
 	for v := range verdicts {
-		if v != result.Unknown && v != result.Blocked {
+		if v != result.Unknown {
 			decided++
 		}
 	}

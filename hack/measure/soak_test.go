@@ -44,7 +44,7 @@ func TestOnlyDecidedVerdictsAreCompared(t *testing.T) {
 		runs []result.Verdict
 		same bool
 	}{
-		{[]result.Verdict{result.Conformant, result.Unknown, result.Blocked}, true},
+		{[]result.Verdict{result.Conformant, result.Unknown}, true},
 		{[]result.Verdict{result.NonConformant, result.Unknown}, true},
 		{[]result.Verdict{result.Conformant, result.NonConformant}, false},
 		{[]result.Verdict{result.Conformant, result.Unknown, result.NonConformant}, false},

@@ -49,7 +49,7 @@ func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
 		},
 		"a failed set-up blocks the check's own requirement": {
 			"--fault cluster-ip-not-served --focus proxy-service-removed --skip *generated:*",
-			verdicts{spec.ProxyServiceRemoved: result.Blocked, spec.ProxyServiceAdded: result.NonConformant},
+			verdicts{spec.ProxyServiceRemoved: result.Unknown, spec.ProxyServiceAdded: result.NonConformant},
 		},
 		"an internal client does not decide a requirement about external ones": {
 			"--lacking external-client --focus proxy-tcp-forwarded --focus proxy-nodeport-reachable --focus proxy-external-local-node-endpoints",
@@ -79,7 +79,7 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 		t.Run(lacking, func(t *testing.T) {
 			t.Parallel()
 			r, _ := runOnReference(t, "--suite", "proxy", "--lacking", lacking)
-			if n := r.Summary.Checks; n.NonConformant+n.Undecided() > 0 || n.Conformant == 0 {
+			if n := r.Summary.Checks; n.NonConformant+n.Unknown > 0 || n.Conformant == 0 {
 				t.Errorf("checks: %+v", n)
 			}
 			for _, c := range r.Checks { // the generated "pairs" checks adapt to the cluster's size, so they must pass and not be skipped

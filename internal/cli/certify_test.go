@@ -430,7 +430,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		c.Verdict, c.Failure, c.Reason = result.NotApplicable, nil, ""
 	})
 	hidden("hidden: blocked", func(_ *report.Report, c *report.CheckVerdict) {
-		c.Verdict, c.BlockedBy = result.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {"proxy-cluster-ip-reached"}}
+		c.Verdict, c.BlockedBy = "blocked", map[spec.ID][]spec.ID{c.Requirements[0]: {"proxy-cluster-ip-reached"}}
 	})
 	hidden("hidden: an excuse of its own", func(r *report.Report, c *report.CheckVerdict) {
 		addKnownDeviation(r, report.Expectation{Requirement: c.Requirements[0], Reason: "it is so"})

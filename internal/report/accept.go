@@ -16,7 +16,7 @@ import (
 func (c *CheckVerdict) accept(deviations []*Expectation) {
 	c.KnownDeviation, c.Excused, c.Covering = nil, nil, nil
 	excused, open, failed := map[spec.ID]Expectation{}, 0, false
-	for _, o := range c.found().Recorded() {
+	for _, o := range c.Recorded() {
 		if o.State != verdict.Violated && o.State != verdict.Inconclusive {
 			continue
 		}
@@ -80,7 +80,7 @@ func (c *CheckVerdict) accepted() map[spec.ID]bool {
 		return nil
 	}
 	all := map[spec.ID]bool{}
-	for _, o := range c.found().Recorded() {
+	for _, o := range c.Recorded() {
 		if x, ok := c.Excused[o.Requirement]; ok {
 			all[o.Requirement] = x.Own
 		} else if c.Excused == nil && (o.State == verdict.Violated || o.State == verdict.Inconclusive && c.Failure == nil) {

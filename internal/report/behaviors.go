@@ -2,8 +2,6 @@ package report
 
 import (
 	"cmp"
-	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -11,7 +9,6 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -36,115 +33,89 @@ func (b BehaviorResult) String() string {
 	return item.String()
 }
 
-type serviceSetting struct{ field, value string }
-
-// settingsByBehavior maps a behavior to the Service settings that turn it on.
-var settingsByBehavior = map[string][]serviceSetting{
-	"affinity-timeouts": {{"sessionAffinity", "ClientIP"}},
-	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
+// BehaviorVerdict is the stored row of one of the six behaviors. It has all that the row shows, so that any later release shows the same.
+type BehaviorVerdict struct {
+	Name    string         `json:"name"`
+	Verdict result.Verdict `json:"verdict"`
+	// Failed lists the MUST requirements that make the behavior fail, and KnownDeviations its requirements that failed as expected.
+	Failed          []spec.ID `json:"failed,omitempty"`
+	KnownDeviations []spec.ID `json:"knownDeviations,omitempty"`
+	// BlockedBy lists the failed requirements that probably left the behavior inconclusive.
+	BlockedBy []spec.ID `json:"blockedBy,omitempty"`
+	// MustsIncomplete counts the MUST requirements that were not fully tested, if the behavior passed in part.
+	MustsIncomplete int `json:"mustsIncomplete,omitempty"`
+	// LeftOut lists the profiles and features that a pass does not cover, because they are not claimed or the cluster forbids them.
+	LeftOut []string `json:"leftOut,omitempty"`
 }
 
-// behaviorGroups returns the verdict of each sixbehaviors.Behavior (a group of requirements, such as traffic policies). A failed MUST outside the group also fails it
-// if the failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
-func (r *Report) behaviorGroups() []verdict.Group {
-	v := r.computeVerdicts(r.catalogue(), verdict.Policy{})
-	failures := map[spec.ID][]result.Outcome{}
-	for i := range r.Checks {
-		for k, o := range r.Checks[i].found().Recorded() {
-			if v.Outcomes[i][k].Verdict == verdict.Failed {
-				failures[o.Requirement] = append(failures[o.Requirement], o)
-			}
-		}
-	}
-	for i := range v.Behaviors {
-		g := &v.Behaviors[i]
-		if g.Verdict == verdict.Failed && !slices.ContainsFunc(g.Members, func(q *verdict.Requirement) bool { return r.failsItsBehavior(q, v) }) {
-			g.Verdict = verdict.Blocked
-		}
-		for _, q := range v.Requirements {
-			if q.Level != spec.Must || !q.Broken || slices.Contains(g.Members, q) {
-				continue
-			}
-			if failuresNeedSetting(failures[q.ID], settingsByBehavior[g.Name]) || sixbehaviors.All()[i].FailedByRefusal(q.ID) && hasRejectedCreate(failures[q.ID]) {
-				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
-			}
-		}
-	}
-	return v.Behaviors
-}
-
-// hasRejectedCreate reports whether one of the failures is a create request that the API server rejected after the check's setup had succeeded.
-func hasRejectedCreate(failures []result.Outcome) bool {
-	return slices.ContainsFunc(failures, func(o result.Outcome) bool {
-		return !o.SetUp && slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
-			return f.Request == "create" && (f.Observed == bug.Status(http.StatusUnprocessableEntity) || f.Observed == bug.Status(http.StatusInternalServerError))
-		})
-	})
-}
-
-// failuresNeedSetting reports whether the traffic failures occur only with one of the given Service settings. That is the case if a minimized failing scenario
-// still has such a setting, or if every failed case has one.
-func failuresNeedSetting(failures []result.Outcome, settings []serviceSetting) bool {
-	lacks := func(f bug.Facts) bool {
-		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })
-	}
-	always := len(failures) > 0
-	for _, o := range failures {
-		facts := o.Facts(false)
-		if o.Context != nil && len(o.Context.Needs) > 0 && !lacks(facts[0]) {
-			return true
-		}
-		always = always && !slices.ContainsFunc(facts, lacks)
-	}
-	return always
-}
-
-// Behaviors returns the result of each behavior. Reports do not store these results, so the current rules also apply to older reports.
-func (r *Report) Behaviors() (all []BehaviorResult) {
+// storeBehaviors sets r.BehaviorVerdicts from the decided groups. r.Requirements must be set.
+func (r *Report) storeBehaviors(groups []verdict.Group, claim *verdict.Claim) {
 	stored := r.ByID()
-	for i, g := range r.behaviorGroups() {
-		v := result.Verdict(g.Verdict)
-		b := BehaviorResult{Name: g.Name, Class: cssClassByVerdict[v], Result: qualifiedResult(v)}
-		incomplete, causes := map[spec.ID]bool{}, map[spec.ID]bool{}
-		for _, id := range sixbehaviors.All()[i].DefinedBy {
-			incomplete[id] = true
-		}
+	r.BehaviorVerdicts = nil
+	for _, g := range groups {
+		b := BehaviorVerdict{Name: g.Name, Verdict: g.Verdict}
 		for _, q := range g.Members {
-			if stored[q.ID].KnownDeviation {
-				b.Excused = append(b.Excused, q.ID)
-			}
-			if q.Level != spec.Must || q.Verdict == verdict.NotApplicable {
-				continue
-			}
-			if q.Incomplete {
-				incomplete[q.ID] = true
-			} else if q.Verdict != verdict.NotTested {
-				delete(incomplete, q.ID)
-			}
-			if q.Broken && g.Verdict == verdict.Failed {
+			switch {
+			case stored[q.ID].KnownDeviation:
+				b.KnownDeviations = append(b.KnownDeviations, q.ID)
+			case q.Level != spec.Must:
+			case g.Verdict == verdict.Failed && q.Verdict == verdict.Failed:
 				b.Failed = append(b.Failed, q.ID)
-			}
-			for _, id := range stored[q.ID].BlockedBy {
-				causes[id] = true
+			case g.Verdict == verdict.Unknown:
+				b.BlockedBy = union(slices.Concat(b.BlockedBy, stored[q.ID].BlockedBy))
 			}
 		}
+		if g.Verdict == verdict.InPart {
+			b.MustsIncomplete = incompleteMusts(&g)
+		}
+		if g.Verdict == verdict.InPart || g.Verdict == verdict.Passed {
+			b.LeftOut = r.unclaimedProfilesAndFeatures(&g, claim)
+		}
+		r.BehaviorVerdicts = append(r.BehaviorVerdicts, b)
+	}
+}
+
+// incompleteMusts counts the MUST requirements of a behavior that lack evidence, and those that define it and were not tested.
+func incompleteMusts(g *verdict.Group) int {
+	open := slices.Clone(sixbehaviors.Named(g.Name).DefinedBy)
+	for _, q := range g.Members {
 		switch {
-		case b.Result.Key == "inconclusive" && len(causes) > 0:
-			b.Details = append(b.Details, words.Say("because-of", formatIDList(slices.Sorted(maps.Keys(causes)))))
-		case v == InPart && len(incomplete) > 0:
-			b.Details = append(b.Details, words.Count("musts-incomplete", len(incomplete)))
-		case v == InPart:
+		case q.Level != spec.Must || q.Verdict == verdict.NotApplicable:
+		case q.Incomplete:
+			open = append(open, q.ID)
+		case q.Verdict != verdict.NotTested:
+			open = slices.DeleteFunc(open, func(id spec.ID) bool { return id == q.ID })
+		}
+	}
+	return len(union(open))
+}
+
+// Behaviors returns the stored rows of the six behaviors, prepared for display.
+func (r *Report) Behaviors() (all []BehaviorResult) {
+	for _, v := range r.BehaviorVerdicts {
+		b := BehaviorResult{Name: v.Name, Class: ClassOf(v.Verdict), Result: qualifiedResult(v.Verdict), Failed: v.Failed, Excused: v.KnownDeviations}
+		switch {
+		case len(v.BlockedBy) > 0:
+			b.Details = append(b.Details, words.Say("because-of", formatIDList(v.BlockedBy)))
+		case v.MustsIncomplete > 0:
+			b.Details = append(b.Details, words.Count("musts-incomplete", v.MustsIncomplete))
+		case v.Verdict == InPart:
 			b.Details = append(b.Details, words.Say("grounds-incomplete"))
 		}
-		if n := countsOf(g.Members).KnownDeviations; n > 0 && (v == InPart || v == result.Conformant) {
+		if n := len(v.KnownDeviations); n > 0 && (v.Verdict == InPart || v.Verdict == result.Conformant) {
 			b.Details = append(b.Details, words.Count("n-known", n))
 		}
-		if names := r.unclaimedProfilesAndFeatures(&g); len(names) > 0 && (v == InPart || v == result.Conformant) {
-			b.Details = append(b.Details, words.Say("left-out-of-behavior", strings.Join(names, ", ")))
+		if len(v.LeftOut) > 0 {
+			b.Details = append(b.Details, words.Say("left-out-of-behavior", strings.Join(v.LeftOut, ", ")))
 		}
 		all = append(all, b)
 	}
 	return all
+}
+
+// PassesEveryBehavior reports whether all six behaviors passed in full.
+func (r *Report) PassesEveryBehavior() bool {
+	return !slices.ContainsFunc(r.BehaviorVerdicts, func(b BehaviorVerdict) bool { return b.Verdict != verdict.Passed })
 }
 
 // BehaviorRows returns the results of Behaviors that a summary shows. A run of the proxy suite alone has none for the API server.
@@ -159,8 +130,7 @@ func (r *Report) BehaviorRows() []BehaviorResult {
 }
 
 // unclaimedProfilesAndFeatures returns the profiles and features of a behavior's MUSTs that are not claimed, or that the cluster forbids or ignores.
-func (r *Report) unclaimedProfilesAndFeatures(g *verdict.Group) (names []string) {
-	claim := r.claim(r.catalogue())
+func (r *Report) unclaimedProfilesAndFeatures(g *verdict.Group, claim *verdict.Claim) (names []string) {
 	for _, q := range g.Members {
 		forbidden := r.Candidate.Admission != nil && r.Candidate.Admission.Refused[q.Feature] != ""
 		switch {

@@ -32,7 +32,7 @@ func (c *CheckVerdict) failures() []failure { return (&Report{Checks: []CheckVer
 
 func (r *Report) outcomesIn(states ...verdict.State) (all []failure) {
 	for i := range r.Checks {
-		for _, o := range r.Checks[i].found().Recorded() {
+		for _, o := range r.Checks[i].Recorded() {
 			if slices.Contains(states, o.State) {
 				f := failure{new(o), &r.Checks[i], i, o.Facts(false)}
 				if f.check.lacksFacts {
@@ -119,7 +119,7 @@ func (r *Report) unexpectedBugs() []bug.Bug {
 
 // indexOfCoveringBug returns the index of the bug that covers the first case in which check c failed requirement id, or -1.
 func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
-	for _, o := range c.found().Recorded() {
+	for _, o := range c.Recorded() {
 		if o.Requirement == id {
 			return slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Covers(id, o.Facts(false)[0]) })
 		}
@@ -130,7 +130,7 @@ func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 // failureViews returns the failures that are not known deviations, MUSTs first. Requirements that fail together, or because of one another,
 // share a view.
 func (r *Report) failureViews() (views []failureView) {
-	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != result.NonConformant })
+	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != result.NonConformant || len(v.BlockedBy) > 0 })
 	blocks := map[spec.ID]int{}
 	for _, root := range r.Roots {
 		blocks[root.Requirement] = root.Blocks
@@ -141,12 +141,12 @@ func (r *Report) failureViews() (views []failureView) {
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int {
-		return cmp.Or(cmp.Compare(weightByLevel[b.Level], weightByLevel[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
+		return cmp.Or(cmp.Compare(bug.Level(b.ID), bug.Level(a.ID)), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
 	bugs := r.unexpectedBugs()
 	for _, q := range r.Requirements { // also show a requirement that is blamed on another failure but has its own bug
 		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
-		if q.Verdict == result.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
+		if own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
 			failed = append(failed, q)
 		}
 	}
@@ -180,7 +180,7 @@ func (r *Report) failureViews() (views []failureView) {
 		})
 		switch {
 		case i < 0, slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return f.ID == q.ID }):
-		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.KnownDeviation == nil && c.found().Violates(q.ID) }):
+		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.KnownDeviation == nil && c.Violates(q.ID) }):
 			views[i].Also = append(views[i].Also, q.ID)
 		default:
 			views[i].Blocked = append(views[i].Blocked, q.ID)

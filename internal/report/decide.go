@@ -10,21 +10,21 @@ import (
 
 // This file connects a report to package verdict, which computes all verdicts.
 
-// computeVerdicts computes all verdicts from the check results and the known deviations stored with them, using the current rules.
-func (r *Report) computeVerdicts(catalogue *spec.Catalogue, policy verdict.Policy) *verdict.Verdicts {
+// records returns the check results as package verdict reads them.
+func (r *Report) records() []verdict.Record {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
 		records[i] = r.Checks[i].toRecord()
 	}
-	return verdict.Decide(records, r.claim(catalogue), policy, catalogue)
+	return records
 }
 
 func (r *Report) hasReason(c *CheckVerdict, reason verdict.Reason) bool {
-	return slices.ContainsFunc(c.found().Recorded(), func(o result.Outcome) bool { return o.Reason == reason })
+	return slices.ContainsFunc(c.Recorded(), func(o result.Outcome) bool { return o.Reason == reason })
 }
 
 func (c *CheckVerdict) toRecord() verdict.Record {
-	return verdict.Record{ServiceCIDR: c.ServiceCIDR, Outcomes: c.found().Recorded(), Accepted: c.accepted(), OutOfScope: c.OutOfScope != ""}
+	return verdict.Record{Outcomes: c.Recorded(), Accepted: c.accepted(), OutOfScope: c.OutOfScope != ""}
 }
 
 func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
@@ -46,38 +46,18 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	return claim
 }
 
-// PassesEveryBehavior reports whether all six headline behaviors (sixbehaviors.All), such as traffic policies, passed in full.
-func (r *Report) PassesEveryBehavior() bool {
-	return !slices.ContainsFunc(r.behaviorGroups(), func(g verdict.Group) bool { return g.Verdict != verdict.Passed })
-}
-
-// storeDecisions records in c which of its outcomes other failures block, and its effect on the run, as computed by package verdict.
-func (c *CheckVerdict) storeDecisions(decisions []verdict.Decision) {
-	c.Result, c.BlockedBy, c.Effect = *c.found(), nil, ""
-	blocked, open := map[spec.ID][]spec.ID{}, false
-	for k, o := range c.Recorded() {
-		if effect := decisions[k].Effect; effect != "" {
-			c.Effect = result.Worse(c.Effect, result.Verdict(effect))
-		}
-		switch d := decisions[k]; d.Verdict {
-		case verdict.Blocked:
-			blocked[o.Requirement] = d.Causes
-		case verdict.Failed, verdict.Unknown:
-			open = true
-		}
+// effectOf returns the worst effect that the outcomes of one check have on the run.
+func effectOf(decisions []verdict.Decision) (effect result.Verdict) {
+	for _, d := range decisions {
+		effect = verdict.Worse(effect, d.Effect)
 	}
-	if len(blocked) > 0 {
-		c.BlockedBy = blocked
-		if !open {
-			c.Verdict = result.Blocked
-		}
-	}
+	return effect
 }
 
 // recomputed returns a copy of the report with everything derived again from the check results. deviationsOf gives the known deviations that may accept each.
 func (r *Report) recomputed(deviationsOf func(*CheckVerdict) []*Expectation) *Report {
 	fresh := *r
-	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots = Summary{}, nil, nil, nil
+	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots, fresh.blocked = Summary{}, nil, nil, nil, nil
 	fresh.Checks, fresh.TimeToConsistency = slices.Clone(r.Checks), r.summarizeConsistency()
 	for i := range fresh.Checks {
 		fresh.Checks[i].accept(deviationsOf(&r.Checks[i]))
@@ -88,15 +68,13 @@ func (r *Report) recomputed(deviationsOf func(*CheckVerdict) []*Expectation) *Re
 
 // conclude derives the verdicts, counts and exit code from the check results.
 func (r *Report) conclude(catalogue *spec.Catalogue) {
-	v := r.computeVerdicts(catalogue, verdict.Policy{
+	claim := r.claim(catalogue)
+	v := verdict.Decide(r.records(), claim, verdict.Policy{
 		RequireComplete: r.RequireComplete, EveryLevel: r.Selection.failsOnEveryLevel(), Selected: r.selectedParts(catalogue),
-	})
-	r.Objections, r.StoredExitCode = v.Objections, &v.ExitCode
+	}, catalogue)
+	r.Verdict, r.Objections, r.StoredExitCode, r.Summary.Requirements = v.Run, v.Objections, &v.ExitCode, countsOf(v.Requirements)
 	for i := range r.Checks {
-		r.Checks[i].storeDecisions(v.Outcomes[i])
-	}
-	r.Verdict, r.Summary.Requirements = result.Verdict(v.Run), countsOf(v.Requirements)
-	for i := range r.Checks {
+		r.Checks[i].Effect = effectOf(v.Outcomes[i])
 		r.Summary.Checks.add(r.Checks[i].Verdict, r.Checks[i].KnownDeviation != nil)
 	}
 	for _, q := range v.Requirements {
@@ -105,7 +83,7 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 		}
 	}
 	for _, g := range v.Profiles {
-		p := ProfileVerdict{Profile: spec.Profile(g.Name), Verdict: result.Verdict(g.Verdict), Requirements: countsOf(g.Members)}
+		p := ProfileVerdict{Profile: spec.Profile(g.Name), Verdict: g.Verdict, Requirements: countsOf(g.Members)}
 		for _, q := range g.Members {
 			if q.Level != spec.Must || q.Verdict != verdict.NotTested {
 				continue
@@ -118,12 +96,13 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 		r.Profiles = append(r.Profiles, p)
 	}
 	slices.SortFunc(r.Profiles, func(a, b ProfileVerdict) int { return spec.CompareProfiles(a.Profile, b.Profile) })
-	r.findRootCauses()
+	r.annotateCauses(catalogue, v.Outcomes)
+	r.storeBehaviors(v.Behaviors, &claim)
 }
 
 func requirementVerdict(q *verdict.Requirement) RequirementVerdict {
 	v := RequirementVerdict{
-		ID: q.ID, Level: q.Level, Basis: q.Basis, Profile: q.Profile, Verdict: result.Verdict(q.Verdict), Checks: q.Checks, NotJudged: q.LeftOut,
+		ID: q.ID, Level: q.Level, Basis: q.Basis, Profile: q.Profile, Verdict: q.Verdict, Checks: q.Checks, NotJudged: q.LeftOut,
 		OutOfScope: q.Verdict == verdict.NotTested && !q.Incomplete, InPart: q.Incomplete && (q.Verdict == verdict.Passed || q.Verdict == verdict.Excused),
 	}
 	if q.Verdict == verdict.Excused {
@@ -140,11 +119,12 @@ func countsOf(requirements []*verdict.Requirement) (n Counts) {
 	return n
 }
 
-// Live computes the verdict of each check as soon as it ends. The verdict is provisional, because a later failure may turn out to be its cause.
+// Live computes the verdict of each check as soon as it ends. Its BlockedBy is provisional, because a later failure may turn out to be its cause.
 type Live struct {
-	deviations    []*Expectation
-	policy        verdict.Policy
-	failedRecords []verdict.Record
+	deviations []*Expectation
+	policy     verdict.Policy
+	failed     []CheckVerdict
+	decisions  [][]verdict.Decision
 }
 
 // NewLive returns a Live for a run that has no results yet.
@@ -159,10 +139,12 @@ func (l *Live) Judge(res result.Result) *CheckVerdict {
 		return c
 	}
 	c.accept(l.deviations)
-	records := append(slices.Clip(l.failedRecords), c.toRecord())
-	c.storeDecisions(verdict.Decide(records, verdict.Claim{}, l.policy, spec.Default()).Outcomes[len(records)-1])
-	if c.Verdict == result.NonConformant {
-		l.failedRecords = records
+	decided := verdict.Decide([]verdict.Record{c.toRecord()}, verdict.Claim{}, l.policy, spec.Default()).Outcomes[0]
+	soFar, decisions := &Report{Checks: append(l.failed, *c)}, append(l.decisions, decided)
+	soFar.annotateCauses(spec.Default(), decisions)
+	c.Effect, c.BlockedBy = effectOf(decided), soFar.Checks[len(l.failed)].BlockedBy
+	if c.Verdict == result.NonConformant && !c.isExplained() {
+		l.failed, l.decisions = soFar.Checks, decisions
 	}
 	return c
 }

@@ -43,19 +43,16 @@ type Change struct {
 	Bug string `json:"bug,omitempty"`
 	// Untried marks a failure of cases that the old run did not try. It counts as a regression, but the bug may be old.
 	Untried bool `json:"untried,omitempty"`
-
-	oldResult, newResult string // failed or inconclusive; shown in place of an Old or New that is "blocked"
 }
 
 // Results returns Old and New as display text.
 func (c Change) Results() [2]words.Phrase {
-	return [2]words.Phrase{words.Result(cmp.Or(c.oldResult, c.Old)), words.Result(cmp.Or(c.newResult, c.New))}
+	return [2]words.Phrase{words.Result(c.Old), words.Result(c.New)}
 }
 
 // Changes returns the requirements whose verdicts differ, sorted by kind, with regressions first, and then by ID.
 func Changes(old, now *Report) (all []Change) {
 	was, is := old.ByID(), now.ByID()
-	before, after := old.ResultsByID(), now.ResultsByID()
 	for id, o := range was {
 		n, exists := is[id]
 		if !exists {
@@ -66,9 +63,9 @@ func Changes(old, now *Report) (all []Change) {
 			continue
 		}
 		c := Change{Requirement: id, Level: n.Level, Kind: Relisted, Old: o.Words(), New: n.Words(), Why: now.Why(id, n.Verdict)}
-		failed, fails := before[id].Verdict == result.NonConformant, after[id].Verdict == result.NonConformant
+		failed, fails := o.Verdict == result.NonConformant, n.Verdict == result.NonConformant
 		switch {
-		case o.isUntestedOrInapplicable(), o.Verdict == result.Unknown && (n.Verdict == result.Conformant || n.KnownDeviation):
+		case o.isUntestedOrInapplicable(), o.Verdict == result.Unknown && len(o.BlockedBy) == 0 && (n.Verdict == result.Conformant || n.KnownDeviation):
 			c.Kind = New
 		case n.isUntestedOrInapplicable():
 			c.Kind = Gone
@@ -89,14 +86,6 @@ func Changes(old, now *Report) (all []Change) {
 		}
 	}
 	all = attributeChangesToBugs(all, old, now)
-	for i, c := range all {
-		if c.Old == string(result.Blocked) {
-			all[i].oldResult = before[c.Requirement].Words()
-		}
-		if c.New == string(result.Blocked) {
-			all[i].newResult = after[c.Requirement].Words()
-		}
-	}
 	order := []Kind{Regression, Fix, New, Gone, Relisted, Intermittent}
 	slices.SortFunc(all, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(slices.Index(order, a.Kind), slices.Index(order, b.Kind)), cmp.Compare(a.Requirement, b.Requirement))
@@ -149,7 +138,7 @@ func (v RequirementVerdict) rank() int {
 	if v.KnownDeviation {
 		return 1
 	}
-	return map[result.Verdict]int{result.Unknown: 2, result.Blocked: 3, result.NonConformant: 4}[v.Verdict]
+	return map[result.Verdict]int{result.Unknown: 2, result.NonConformant: 3}[v.Verdict]
 }
 
 // Regressed reports whether a requirement got worse, or a MUST requirement that had no pass or failure before now fails.

@@ -19,15 +19,15 @@ func reportWithVerdicts(level spec.Level, of map[spec.ID]result.Verdict, known .
 }
 
 func TestChangesBetweenReportsAreTold(t *testing.T) {
-	good, bad, unknown, blocked, na := result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotApplicable
+	good, bad, unknown, na := result.Conformant, result.NonConformant, result.Unknown, result.NotApplicable
 	for _, c := range []struct {
 		old, now result.Verdict // "" where the report does not have the requirement
 		kind     Kind           // "" for no change
 		worse    bool           // whether Regressed is true if the requirement is a MUST
 	}{
 		{good, good, "", false}, {bad, bad, "", false}, {"", good, New, false}, {"", bad, New, true}, {good, "", Gone, false},
-		{good, bad, Regression, true}, {good, unknown, Regression, true}, {good, blocked, Regression, true}, {unknown, bad, Regression, true},
-		{bad, good, Fix, false}, {bad, unknown, Gone, false}, {blocked, good, Fix, false},
+		{good, bad, Regression, true}, {good, unknown, Regression, true}, {unknown, bad, Regression, true},
+		{bad, good, Fix, false}, {bad, unknown, Gone, false}, {unknown, good, New, false},
 		{na, good, New, false}, {na, bad, New, true}, {na, unknown, New, false}, {good, na, Gone, false}, {bad, na, Gone, false},
 	} {
 		of := func(v result.Verdict) map[spec.ID]result.Verdict {

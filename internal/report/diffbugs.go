@@ -90,7 +90,7 @@ func notSeenIn(earlier []bug.Case, failures []failure) []failure {
 // bug, even if it is now reported under a requirement that passed before.
 func (d *bugDiff) markRegressions() {
 	failures, newFailures := d.now.failures, notSeenIn(d.old.failedCases, d.now.failures)
-	was, is := d.old.ByID(), d.now.ResultsByID()
+	was, is := d.old.ByID(), d.now.ByID()
 	for i := range d.changes {
 		c, id := &d.changes[i], d.changes[i].Requirement
 		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == result.NonConformant && hasFailureOf(failures, id) && !hasFailureOf(newFailures, id) {
@@ -182,13 +182,13 @@ const (
 )
 
 func (c Change) heading() string {
-	worst := result.Verdict(cmp.Or(c.newResult, c.New))
+	worst := result.Verdict(c.New)
 	switch {
 	case c.Untried && (c.Kind == Regression || c.Kind == New):
 		return headingNotTriedBefore
-	case (c.Kind == Regression || c.Kind == New) && worst == result.NonConformant, c.Kind == Regression && worst == result.Verdict(verdict.Excused):
+	case (c.Kind == Regression || c.Kind == New) && worst == result.NonConformant, c.Kind == Regression && worst == verdict.Excused:
 		return headingNewBug
-	case c.Kind == Fix && result.Verdict(cmp.Or(c.oldResult, c.Old)) != result.Unknown:
+	case c.Kind == Fix && result.Verdict(c.Old) != result.Unknown:
 		return headingFixedBug
 	case c.Kind == Gone, c.Kind == Regression:
 		return headingNoLongerTested

@@ -86,9 +86,11 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	}
 	var failed, blocked []*CheckVerdict
 	for _, c := range r.checksOf(id) {
-		if c.Failure != nil && c.Violates(id) {
+		switch {
+		case c.Failure == nil || !c.Violates(id):
+		case len(c.BlockedBy[id]) == 0:
 			failed = append(failed, c.For(id))
-		} else if c.Failure != nil && c.found().Violates(id) {
+		default:
 			blocked = append(blocked, c.For(id))
 		}
 	}

@@ -256,7 +256,7 @@ func (c *CheckVerdict) Line() string {
 
 // lineForRequirement is like Line, but describes the check's failure of the requirement id.
 func (c *CheckVerdict) lineForRequirement(id spec.ID) string {
-	if c.Failure == nil || !c.found().Violates(id) {
+	if c.Failure == nil || !c.Violates(id) {
 		return c.Line()
 	}
 	v := c.failureView(id)

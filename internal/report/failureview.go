@@ -117,7 +117,7 @@ func (r *Report) rerun(c *CheckVerdict, id spec.ID) string {
 
 // failureViews returns a view for each distinct failure of the check, regardless of the results of other checks.
 func (c *CheckVerdict) failureViews() (views []failureView) {
-	for _, o := range c.found().Recorded() {
+	for _, o := range c.Recorded() {
 		if o.State != verdict.Violated {
 			continue
 		}

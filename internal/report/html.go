@@ -136,7 +136,7 @@ type checkView struct {
 }
 
 var cssClassByVerdict = map[result.Verdict]string{
-	result.Conformant: "good", result.NonConformant: "bad", result.Blocked: "unknown", result.Unknown: "unknown", result.NotJudged: "unjudged", result.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad", NewFailure: "bad",
+	result.Conformant: "good", result.NonConformant: "bad", result.Unknown: "unknown", result.NotJudged: "unjudged", result.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad", NewFailure: "bad",
 }
 
 // ClassOf returns the CSS class of a verdict.
@@ -175,7 +175,7 @@ func (r *Report) HTML() ([]byte, error) {
 	if len(v.CIDRs) > maxExpandedCIDRs {
 		v.CIDRs, v.MoreCIDRs = v.CIDRs[:maxExpandedCIDRs], v.CIDRs[maxExpandedCIDRs:]
 	}
-	for _, verdict := range r.Results() {
+	for _, verdict := range r.Requirements {
 		q := requirementView{RequirementVerdict: verdict, Suite: "unknown", Feature: "unknown"}
 		q.Class, q.Words = cssClassAndResult(verdict.Verdict, verdict.KnownDeviation)
 		if known := spec.Default().Get(verdict.ID); known != nil {
@@ -224,7 +224,7 @@ func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 
 // classAndResult returns the CSS class and the stored name of the check's result for a requirement.
 func (c *CheckVerdict) classAndResult(id spec.ID) (class, named string) {
-	on := c.ResultOn(id)
+	on := c.VerdictOn(id)
 	return cssClassAndResult(on, on == result.NonConformant && c.For(id).KnownDeviation != nil)
 }
 
@@ -236,7 +236,7 @@ func (c *CheckVerdict) primaryRequirement() spec.ID {
 		if on == result.NotJudged && c.endedAtKnownDeviation() {
 			return -1
 		}
-		return 2*severityOfClass(cssClassByVerdict[c.ResultOn(id)]) - min(1, len(c.BlockedBy[id]))
+		return 2*severityOfClass(cssClassByVerdict[c.VerdictOn(id)]) - min(1, len(c.BlockedBy[id]))
 	}
 	return slices.MaxFunc(c.Requirements, func(a, b spec.ID) int { return rank(a) - rank(b) })
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
-	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -151,8 +150,6 @@ func (c *CheckVerdict) junit() junitCase {
 		skipped(c.Line()+" (only a SHOULD)", c.junitBody())
 	case c.Verdict == result.Unknown:
 		skipped("inconclusive, but only a SHOULD: "+c.Reason, "")
-	case c.Verdict == result.Blocked:
-		skipped(words.Result(c.found().Verdict).String()+", "+blockedText(c), "")
 	case c.Verdict == result.NotJudged:
 		skipped("not tested: "+c.Line(), "")
 	case c.Verdict == result.NotApplicable:
@@ -254,9 +251,6 @@ func (r *Report) asAWhole() junitSuite {
 	for i, line := range r.ObjectionLines() {
 		o := r.Objections[i]
 		fail(map[verdict.Reason]string{verdict.SetupFailed: "sets up what the checks need", verdict.Incomplete: "tests every selected MUST", verdict.Undecided: "tests " + o.Part}[o.Reason], line)
-	}
-	if r.Verdict == result.Blocked {
-		fail("finds what blocks", "some requirements depend on a failure that this run does not report")
 	}
 	if r.Verdict == result.NotApplicable || r.Verdict == result.NotJudged {
 		fail("decides something", r.verdictOnMusts())

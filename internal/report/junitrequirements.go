@@ -38,7 +38,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 			took[id] += r.Checks[i].Seconds / float64(len(r.Checks[i].Requirements))
 		}
 	}
-	results, cases, explained := r.ResultsByID(), map[string][]junitCase{}, r.ExitCode() == ExitConformant
+	results, cases, explained := r.ByID(), map[string][]junitCase{}, r.ExitCode() == ExitConformant
 	for _, q := range r.catalogue().Requirements {
 		if known := spec.Default().Get(q.ID); known != nil { // the catalogues of earlier releases omit the requirement's text
 			q.Statement = known.Statement

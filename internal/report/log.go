@@ -70,7 +70,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 	case c.Verdict == result.NonConformant:
 		for _, v := range c.failureViews() {
 			id := v.Requirement.ID
-			if id != "" && (!c.Violates(id) || slices.Contains(l.failedRequirements, id)) || c.For(id).KnownDeviation != nil {
+			if id != "" && (len(c.BlockedBy[id]) > 0 || slices.Contains(l.failedRequirements, id)) || c.For(id).KnownDeviation != nil {
 				continue
 			}
 			l.failedRequirements = append(append(l.failedRequirements, id), v.Also...)
@@ -82,7 +82,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 				fmt.Fprint(w, v.text(p, briefLimits))
 			}
 		}
-	case c.Verdict == result.Unknown && !l.printedReasons[normalizeReason(c.Reason)]:
+	case c.Verdict == result.Unknown && !c.isExplained() && !l.printedReasons[normalizeReason(c.Reason)]:
 		const word = "inconclusive"
 		lines := slices.Concat(wrapWithPrefixes(word+"  ", "      ", c.DisplayName()), wrapWithPrefixes("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
 		if !l.allowLines(len(lines)) { // the final summary prints the reason anyway
@@ -113,7 +113,7 @@ const maxListedReasons = 10
 func (r *Report) WriteReasons(w io.Writer, p Palette) {
 	var reasons []string
 	for _, c := range r.Checks {
-		if reason := c.alsoUnknown(c.Requirements...); reason != "" || c.Verdict == result.Unknown {
+		if reason := c.alsoUnknown(c.Requirements...); !c.isExplained() && (reason != "" || c.Verdict == result.Unknown) {
 			reasons = append(reasons, cmp.Or(reason, c.Reason))
 		}
 	}

@@ -19,7 +19,8 @@ func TestALogStaysShort(t *testing.T) {
 	}
 	write(result.Result{Check: "other", Verdict: result.Unknown, Reason: "no answer"})
 	write(result.Result{Check: "fine", Verdict: result.Conformant})
-	write(result.Result{Check: "later", Verdict: result.Blocked})
+	later := result.Result{Check: "later", Verdict: result.Unknown, Requirements: []spec.ID{"a"}, Reason: "its set-up failed"}
+	log.Write(&text, &CheckVerdict{Result: later, BlockedBy: map[spec.ID][]spec.ID{"a": {"b"}}})
 	got := text.String()
 	if n := strings.Count(got, "(proxy/x.go:1)"); n != maxFullFailures {
 		t.Errorf("%d failures were told in full, want %d", n, maxFullFailures)
@@ -41,7 +42,7 @@ func TestReasonsAreCounted(t *testing.T) {
 		r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Unknown, Reason: "odd " + strings.Repeat("x", i+1)}})
 	}
 	root := spec.ID("proxy-root")
-	r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Blocked}, BlockedBy: map[spec.ID][]spec.ID{"a": {root}}})
+	r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Unknown, Requirements: []spec.ID{"a"}}, BlockedBy: map[spec.ID][]spec.ID{"a": {root}}})
 	var text strings.Builder
 	r.WriteReasons(&text, Palette{})
 	got := text.String()

@@ -105,7 +105,7 @@ func (r *Report) writeCIDRPictures(b *strings.Builder) {
 // writeRequirementTable writes a table of the requirements that satisfy include, truncated to fit maxMarkdownSize.
 func (r *Report) writeRequirementTable(b *strings.Builder, title string, include func(RequirementVerdict) bool) {
 	var rows []string
-	for _, v := range r.Results() {
+	for _, v := range r.Requirements {
 		if !include(v) {
 			continue
 		}
@@ -137,18 +137,19 @@ func (r *Report) writeRequirementTable(b *strings.Builder, title string, include
 
 // Why explains a requirement's verdict, using the first check that has that verdict.
 func (r *Report) Why(id spec.ID, verdict result.Verdict) string {
-	if slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool { return v.ID == id && v.Verdict == result.Blocked }) {
-		verdict = result.Blocked
+	var q RequirementVerdict
+	if i := slices.IndexFunc(r.Requirements, func(v RequirementVerdict) bool { return v.ID == id }); i >= 0 {
+		q = r.Requirements[i]
 	}
-	unexcused := slices.ContainsFunc(r.Roots, func(root Root) bool { return root.Requirement == id })
+	unexcused := q.Verdict == result.NonConformant && !q.KnownDeviation
 	for _, c := range r.checksOf(id) {
 		c = c.For(id)
-		if why := c.alsoUnknown(id); verdict == result.Unknown && why != "" {
+		if why := c.alsoUnknown(id); verdict == result.Unknown && why != "" && len(q.BlockedBy) == 0 {
 			return oneLine(why)
 		}
 		// Older reports say "unknown" for a requirement that a check did not reach because of a known deviation, so accept that verdict too.
-		hasVerdict := c.VerdictOn(id) == verdict || verdict == result.Unknown && c.found().VerdictOn(id) == verdict
-		if !hasVerdict || unexcused && c.KnownDeviation != nil {
+		hasVerdict := c.VerdictOn(id) == verdict || verdict == result.Unknown && c.Result.VerdictOn(id) == verdict
+		if !hasVerdict || unexcused && c.KnownDeviation != nil || (len(c.BlockedBy[id]) > 0) != (len(q.BlockedBy) > 0) {
 			continue
 		}
 		switch {
@@ -158,7 +159,7 @@ func (r *Report) Why(id spec.ID, verdict result.Verdict) string {
 			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineForRequirement(id)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)
-		case verdict == result.Blocked:
+		case len(q.BlockedBy) > 0:
 			return blockedText(c) + ": " + c.lineForRequirement(id)
 		}
 		return c.lineForRequirement(id)

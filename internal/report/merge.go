@@ -44,7 +44,7 @@ func Merge(run Run, parts []Part) *Report {
 		run.Programs = mergePrograms(run.Programs, p.Report.Programs)
 		run.Residue = mergeResidue(run.Residue, p.Report.Residue)
 		for _, c := range p.Report.Checks {
-			r := *c.found()
+			r := c.Result
 			name := [2]string{r.Suite, r.Check}
 			if r.Verdict == result.NotJudged && r.ServiceCIDR == "" && (tested[name] || withTraffic[name] && !p.Report.Candidate.Has(spec.DataPlane)) {
 				continue
@@ -67,7 +67,7 @@ func Merge(run Run, parts []Part) *Report {
 
 // worseResult returns the worse of two results of one check. If both failed, the returned result combines their failures.
 func worseResult(a, b result.Result) result.Result {
-	if result.Worse(a.Verdict, b.Verdict) != a.Verdict {
+	if verdict.Worse(a.Verdict, b.Verdict) != a.Verdict {
 		return b
 	}
 	if b.Failure == nil {

@@ -33,6 +33,8 @@ type earlierFields struct {
 
 	// caveat is the translation key of a sentence about what the report does not record.
 	caveat string
+	// blocked is set if the report stored the verdict "blocked".
+	blocked *blockedReport
 }
 
 // earlierSelectionFields are fields of a Selection that only earlier revisions have.
@@ -55,7 +57,7 @@ func (r *Report) renameChecks() {
 // StoredName returns the name that the check has in the stored files.
 func (c *CheckVerdict) StoredName() string { return cmp.Or(c.storedName, c.Check) }
 
-// migrate fills in what the report's revision did not store. It changes no stored value.
+// migrate fills in what the report's revision did not store. It changes no value that AsStored returns.
 func (r *Report) migrate() {
 	if r.SchemaVersion < 2 {
 		r.caveat = "old-schema"
@@ -83,4 +85,12 @@ func (r *Report) migrate() {
 	if r.StoredExitCode == nil && r.Interrupted && r.ExitCode() == ExitConformant {
 		r.StoredExitCode = new(ExitUnknown)
 	}
+	for i := range r.Profiles {
+		p := &r.Profiles[i]
+		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && r.countsToward(p.Profile, &v) }).NonConformant
+		p.Requirements.resolveBlocked(min(failed, p.Requirements.Blocked))
+	}
+	// These revisions stored no rows, so the current rules give them.
+	claim := r.claim(r.catalogue())
+	r.storeBehaviors(verdict.Decide(r.records(), claim, verdict.Policy{}, r.catalogue()).Behaviors, &claim)
 }

@@ -94,7 +94,7 @@ func (r *Report) coveredByOtherChecks(d *catalogues.Check) bool {
 	}
 	undecided := func(id spec.ID) bool {
 		return !slices.ContainsFunc(r.checksOf(id), func(c *CheckVerdict) bool {
-			return slices.ContainsFunc(c.found().Recorded(), func(o result.Outcome) bool {
+			return slices.ContainsFunc(c.Recorded(), func(o result.Outcome) bool {
 				return o.Requirement == id && (o.State == verdict.Held || o.State == verdict.Violated)
 			})
 		})

@@ -13,7 +13,7 @@ import (
 // Overstatements describes each stored pass, of the run or a profile, that the check results do not support. It is for a report whose
 // verdicts cannot be recomputed, and so applies only rules that every revision followed. The report must have no Problems.
 func (r *Report) Overstatements() (lines []string) {
-	requirements := r.computeVerdicts(r.catalogue(), verdict.Policy{}).Requirements
+	requirements := verdict.Decide(r.records(), r.claim(r.catalogue()), verdict.Policy{}, r.catalogue()).Requirements
 	// Until checks recorded outcomes, a requirement passed in full even if one of its checks was left out.
 	hasOutcomes := slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return len(c.Outcomes) > 0 })
 	objection := func(stored result.Verdict, includes func(*verdict.Requirement) bool) string {
@@ -25,12 +25,12 @@ func (r *Report) Overstatements() (lines []string) {
 			if !includes(q) {
 				continue
 			}
-			decided = decided || q.Broken || q.Verdict == verdict.Passed || q.Verdict == verdict.Excused
+			decided = decided || q.Verdict == verdict.Failed || q.Verdict == verdict.Passed || q.Verdict == verdict.Excused
 			switch {
 			case q.Level != spec.Must:
-			case q.Broken:
+			case q.Verdict == verdict.Failed:
 				return fmt.Sprintf("%s failed", q.ID)
-			case q.Verdict == verdict.Unknown || q.Verdict == verdict.Blocked:
+			case q.Verdict == verdict.Unknown:
 				return fmt.Sprintf("%s is inconclusive", q.ID)
 			case q.Verdict == verdict.Excused && hasOutcomes && r.isExcusedByUser(q.ID):
 				return fmt.Sprintf("only the user's known deviations excuse %s", q.ID)

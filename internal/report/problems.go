@@ -11,12 +11,14 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
 var (
-	checkVerdicts = []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotJudged, result.NotApplicable}
+	checkVerdicts = []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.NotJudged, result.NotApplicable}
+	levels        = []spec.Level{spec.Must, spec.Should, spec.May, spec.Info}
 	runVerdicts   = append([]result.Verdict{"", InPart, AsExpected, Unlisted, NewFailure}, checkVerdicts...)
 )
 
@@ -81,7 +83,7 @@ func (c *CheckVerdict) validateResult(catalogue *spec.Catalogue, suiteVersion st
 		return fmt.Errorf("lists more than %d requirements, features or cases, the limit", maxItemsPerCheck)
 	case !slices.Contains(checkVerdicts, c.Verdict):
 		return fmt.Errorf("has the invalid verdict %q", c.Verdict)
-	case (c.found().Verdict == result.NonConformant) != (c.Failure != nil):
+	case (c.Verdict == result.NonConformant) != (c.Failure != nil):
 		return fmt.Errorf("is %s, which does not follow from its failure field", c.Verdict)
 	case c.Failure != nil && c.Failure.Message == "":
 		return errors.New("failed without a message")
@@ -91,7 +93,7 @@ func (c *CheckVerdict) validateResult(catalogue *spec.Catalogue, suiteVersion st
 		return fmt.Errorf("is conformant, but has a reason for not passing: %s", oneLine(c.Reason))
 	case c.KnownDeviation != nil && c.Verdict == result.Conformant:
 		return errors.New("is both conformant and a known deviation")
-	case len(c.Outcomes) > 0 && !c.found().FollowsFromOutcomes():
+	case len(c.Outcomes) > 0 && !c.FollowsFromOutcomes():
 		return errors.New("has a verdict or failure that does not follow from its outcomes")
 	case c.Seconds < 0:
 		return fmt.Errorf("has a negative duration, %v s", c.Seconds)
@@ -107,11 +109,17 @@ func (r *Report) validateIDsAndVerdicts(catalogue *spec.Catalogue) []error {
 	valid, profiles := slices.Contains(runVerdicts, r.Verdict), catalogue.ClaimableProfiles()
 	seen := map[spec.ID]bool{}
 	for _, v := range r.Requirements {
-		valid = valid && catalogue.Get(v.ID) != nil && !seen[v.ID] && slices.Contains(checkVerdicts, v.Verdict) && (weightByLevel[v.Level] > 0 || v.Level == spec.Info)
+		valid = valid && catalogue.Get(v.ID) != nil && !seen[v.ID] && slices.Contains(checkVerdicts, v.Verdict) && slices.Contains(levels, v.Level)
 		seen[v.ID] = true
 	}
 	for _, p := range r.Profiles {
 		valid = valid && slices.Contains(profiles, p.Profile) && slices.Contains(runVerdicts, p.Verdict)
+	}
+	if r.BehaviorVerdicts != nil {
+		valid = valid && slices.EqualFunc(r.BehaviorVerdicts, sixbehaviors.All(), func(row BehaviorVerdict, b sixbehaviors.Behavior) bool {
+			return row.Name == b.Name && slices.Contains(runVerdicts, row.Verdict) &&
+				!slices.ContainsFunc(slices.Concat(row.Failed, row.KnownDeviations, row.BlockedBy), func(id spec.ID) bool { return !seen[id] })
+		})
 	}
 	for _, root := range r.Roots {
 		valid = valid && seen[root.Requirement]
@@ -131,7 +139,7 @@ func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 		{"verdict", r.Verdict, want.Verdict}, {"requirements", r.Requirements, want.Requirements}, {"summary", r.Summary, want.Summary},
 		{"profiles", r.Profiles, want.Profiles}, {"roots", r.Roots, want.Roots}, {"blockedBy", describeBlockedChecks(r), describeBlockedChecks(want)},
 		{"timeToConsistency", r.TimeToConsistency, want.TimeToConsistency}, {"exitCode", r.StoredExitCode, want.StoredExitCode},
-		{"objections", r.Objections, want.Objections},
+		{"objections", r.Objections, want.Objections}, {"behaviors", r.BehaviorVerdicts, want.BehaviorVerdicts},
 	} {
 		if got, want := asJSON(field.got), asJSON(field.want); !bytes.Equal(got, want) {
 			problems = append(problems, fmt.Errorf("field %s does not follow from the check results: found %s, expected %s", field.name, diffExcerpt(got, want), diffExcerpt(want, got)))
@@ -142,7 +150,7 @@ func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 
 func describeBlockedChecks(r *Report) (all []any) {
 	for _, c := range r.Checks {
-		if c.Verdict == result.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {
+		if len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {
 			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.Effect, c.BlockedBy, slices.Sorted(maps.Keys(c.Excused))})
 		}
 	}

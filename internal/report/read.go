@@ -79,6 +79,7 @@ func Decode(data []byte) (*Report, error) {
 		return nil, fmt.Errorf("not a valid report: %w", err)
 	}
 	r.renameChecks()
+	r.resolveBlocked()
 	if problems := r.Problems(); len(problems) > 0 {
 		return nil, problems[0]
 	}

@@ -57,6 +57,8 @@ type Report struct {
 	// Selection is what the run was asked to judge; nil in reports of before it was recorded.
 	Selection *Selection `json:"selection,omitempty"`
 	Summary   Summary    `json:"summary"`
+	// BehaviorVerdicts are the rows of the six behaviors.
+	BehaviorVerdicts []BehaviorVerdict `json:"behaviors,omitempty"`
 	// Profiles are the verdicts by profile, of those in which something was judged.
 	Profiles     []ProfileVerdict     `json:"profiles,omitempty"`
 	Requirements []RequirementVerdict `json:"requirements"`
@@ -135,8 +137,9 @@ type Counts struct {
 	Conformant      int `json:"conformant"`
 	NonConformant   int `json:"nonConformant"`
 	KnownDeviations int `json:"knownDeviations"`
-	Blocked         int `json:"blocked"`
-	Unknown         int `json:"unknown"`
+	// Blocked is 0, except in the stored form of earlier revisions.
+	Blocked int `json:"blocked"`
+	Unknown int `json:"unknown"`
 	// NotJudged is what binds the candidate and the run could not decide, or left out.
 	NotJudged     int `json:"notJudged"`
 	NotApplicable int `json:"notApplicable"`
@@ -151,8 +154,6 @@ func (c *Counts) add(v result.Verdict, known bool) {
 		if known {
 			c.KnownDeviations++
 		}
-	case result.Blocked:
-		c.Blocked++
 	case result.Unknown:
 		c.Unknown++
 	case result.NotJudged:
@@ -166,7 +167,7 @@ func (c *Counts) add(v result.Verdict, known bool) {
 func (c Counts) Decided() int { return c.Conformant + c.NonConformant }
 
 // Binding is how many bind the candidate, whether they were judged or not.
-func (c Counts) Binding() int { return c.Decided() + c.Blocked + c.Unknown + c.NotJudged }
+func (c Counts) Binding() int { return c.Decided() + c.Unknown + c.NotJudged }
 
 // RequirementVerdict is the worst verdict of the checks of one requirement.
 type RequirementVerdict struct {
@@ -183,7 +184,7 @@ type RequirementVerdict struct {
 	OutOfScope bool `json:"outOfScope,omitempty"`
 	// InPart means that nothing unexpected failed, but that evidence is missing which is in scope.
 	InPart bool `json:"inPart,omitempty"`
-	// BlockedBy are the requirements that its failures go back to; set when the verdict is blocked.
+	// BlockedBy are the failed requirements that probably caused this verdict. It is an annotation, and changes no verdict.
 	BlockedBy []spec.ID `json:"blockedBy,omitempty"`
 }
 
@@ -198,7 +199,7 @@ type CheckVerdict struct {
 	Covering []Expectation `json:"covering,omitempty"`
 	// OutOfScope says why the implementation does not owe what the check left untested; empty if it does.
 	OutOfScope Exemption `json:"outOfScope,omitempty"`
-	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
+	// BlockedBy has the probable causes of each failed or inconclusive outcome that another requirement's failure explains.
 	BlockedBy map[spec.ID][]spec.ID `json:"blockedBy,omitempty"`
 	// Effect is NonConformant or Unknown if the check keeps the run from passing.
 	Effect result.Verdict `json:"effect,omitempty"`
@@ -266,7 +267,7 @@ func sortChecks(checks []CheckVerdict) {
 // failedAt names the failed requirements of the given levels, other than known deviations. Below MUST, a name includes the level.
 func (r *Report) failedAt(levels ...spec.Level) (names []string) {
 	for _, level := range levels {
-		for _, v := range r.Results() {
+		for _, v := range r.Requirements {
 			switch {
 			case v.Level != level || v.Verdict != result.NonConformant || v.KnownDeviation:
 			case level == spec.Must:
@@ -292,7 +293,7 @@ const (
 // deviation. It is 1 when one is not, or an expected failure passed. It is 2 when none is non-conformant but something
 // is unknown, or a selected part of the run decided nothing.
 func (r *Report) ExitCode() int {
-	return ptr.Deref(r.StoredExitCode, verdict.Verdict(r.Verdict).ExitCode())
+	return ptr.Deref(r.StoredExitCode, r.Verdict.ExitCode())
 }
 
 // CutOff is how many checks the end of an interrupted run left without a verdict.
@@ -370,6 +371,3 @@ func (r *Report) verdictWith(but string) string {
 
 // Unexcused is how many are not met and are no known deviations.
 func (c Counts) Unexcused() int { return c.NonConformant - c.KnownDeviations }
-
-// Undecided are the requirements that are unknown, or blocked by others.
-func (c Counts) Undecided() int { return c.Unknown + c.Blocked }

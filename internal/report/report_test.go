@@ -248,7 +248,7 @@ func TestAFailureDecidesOnlyWhatItsDemandIsAbout(t *testing.T) {
 	for _, v := range r.Requirements {
 		got[v.ID] = v.Verdict
 	}
-	if got[a] != result.Conformant || got[b] != result.NonConformant || got[c] != result.Blocked {
+	if got[a] != result.Conformant || got[b] != result.NonConformant || got[c] != result.Unknown || len(r.ByID()[c].BlockedBy) == 0 {
 		t.Errorf("verdicts %v", got)
 	}
 	about := func(id spec.ID) Expectations {

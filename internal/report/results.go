@@ -11,30 +11,6 @@ import (
 
 // This file maps the verdicts stored in a report to the six results that users see, such as "passed". See words.Result.
 
-// Results returns r.Requirements, adjusted for display. A requirement whose result is blamed on another failure (blocked) is shown as failed if one of its
-// cases failed, and otherwise as inconclusive. Its BlockedBy field still gives the cause.
-func (r *Report) Results() []RequirementVerdict {
-	all := slices.Clone(r.Requirements)
-	for i := range all {
-		v := &all[i]
-		if v.Verdict != result.Blocked {
-			continue
-		}
-		v.Verdict = result.Unknown
-		if slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool {
-			return len(c.BlockedBy[v.ID]) > 0 && c.ResultOn(v.ID) == result.NonConformant
-		}) {
-			v.Verdict = result.NonConformant
-		}
-	}
-	return all
-}
-
-// ResultsByID returns the output of r.Results, keyed by requirement ID.
-func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
-	return (&Report{Requirements: r.Results()}).ByID()
-}
-
 func (r *Report) idsWithVerdict(v result.Verdict) (ids []spec.ID) {
 	for _, q := range r.Requirements {
 		if q.Verdict == v {
@@ -53,15 +29,7 @@ func (r *Report) checksOf(id spec.ID) (all []*CheckVerdict) {
 	return all
 }
 
-// ResultOn is like VerdictOn, but where that returns Blocked (blamed on another failure), it returns the verdict that the check itself reported.
-func (c *CheckVerdict) ResultOn(id spec.ID) result.Verdict {
-	if on := c.VerdictOn(id); on != result.Blocked {
-		return on
-	}
-	return c.found().VerdictOn(id)
-}
-
-// ResultCounts counts Results by verdict. Claimed requirements that the run did not select or start are counted as not tested.
+// ResultCounts counts the requirements by verdict. Claimed requirements that the run did not select or start are counted as not tested.
 func (r *Report) ResultCounts() Counts {
 	n := r.countResults(func(RequirementVerdict) bool { return true })
 	n.NotJudged += len(r.verdictsWithoutResults())
@@ -69,7 +37,7 @@ func (r *Report) ResultCounts() Counts {
 }
 
 func (r *Report) countResults(member func(RequirementVerdict) bool) (n Counts) {
-	for _, v := range r.Results() {
+	for _, v := range r.Requirements {
 		if member(v) {
 			n.add(v.Verdict, v.KnownDeviation)
 		}
@@ -81,14 +49,11 @@ func (r *Report) mustCounts() Counts {
 	return r.countResults(func(v RequirementVerdict) bool { return v.Level == spec.Must })
 }
 
-// ProfileResults returns r.Profiles, but counts each blocked requirement as either failed or inconclusive.
+// ProfileResults returns r.Profiles, with the requirements that have no result counted among those that are not applicable.
 func (r *Report) ProfileResults() []ProfileVerdict {
 	all := slices.Clone(r.Profiles)
 	for i := range all {
-		n := &all[i].Requirements
-		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && r.countsToward(all[i].Profile, &v) }).NonConformant
-		n.NonConformant, n.Unknown, n.Blocked = n.NonConformant+failed, n.Undecided()-failed, 0
-		n.NotApplicable = r.NotApplicableOf(all[i].Profile)
+		all[i].Requirements.NotApplicable = r.NotApplicableOf(all[i].Profile)
 	}
 	return all
 }
@@ -103,14 +68,10 @@ func qualifiedResult(v result.Verdict) words.Phrase {
 	return words.Result(v)
 }
 
-// Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from r.Verdict if nothing was tested, or if
-// the run exits with an error although no check failed.
+// Conclusion returns the verdict of the run as it is shown: a run that tested nothing is inconclusive, as its exit code says.
 func (r *Report) Conclusion() result.Verdict {
-	switch code := r.ExitCode(); {
-	case code != ExitConformant && code != ExitNonConformant:
+	if r.ExitCode() == ExitUnknown {
 		return result.Unknown
-	case code != verdict.Verdict(r.Verdict).ExitCode():
-		return result.NonConformant
 	}
 	return r.Verdict
 }

@@ -22,12 +22,12 @@ func reportWithEveryVerdict(t *testing.T) *Report {
 	})
 	for i := range r.Checks { // set the blocking directly, to be independent of the catalogue
 		if c := &r.Checks[i]; c.Requirements[0] == spec.AllocUnique || c.Requirements[0] == spec.AllocUpperBandFirst {
-			c.Verdict, c.BlockedBy = result.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {spec.AllocDynamicAssigned}}
+			c.BlockedBy = map[spec.ID][]spec.ID{c.Requirements[0]: {spec.AllocDynamicAssigned}}
 		}
 	}
 	for i := range r.Requirements {
 		if v := &r.Requirements[i]; v.ID == spec.AllocUnique || v.ID == spec.AllocUpperBandFirst {
-			v.Verdict, v.BlockedBy = result.Blocked, []spec.ID{spec.AllocDynamicAssigned}
+			v.BlockedBy = []spec.ID{spec.AllocDynamicAssigned}
 		}
 	}
 	return r
@@ -35,7 +35,7 @@ func reportWithEveryVerdict(t *testing.T) *Report {
 
 func TestABlockedRequirementIsShownAsFailedOrInconclusive(t *testing.T) {
 	r := reportWithEveryVerdict(t)
-	if got := r.ResultsByID(); got[spec.AllocUnique].Verdict != result.NonConformant || got[spec.AllocUpperBandFirst].Verdict != result.Unknown {
+	if got := r.ByID(); got[spec.AllocUnique].Verdict != result.NonConformant || got[spec.AllocUpperBandFirst].Verdict != result.Unknown {
 		t.Errorf("results %+v", got)
 	}
 	text := renderAllFormats(t, r)["text"]

@@ -84,7 +84,7 @@ func (r *Report) Resume(run *Run) (kept []result.Result, err error) {
 		}
 	}
 	for i := range r.Checks {
-		if c := r.Checks[i].found(); c.Verdict == result.NonConformant || c.Verdict == result.Conformant && len(c.Untested) == 0 {
+		if c := &r.Checks[i].Result; c.Verdict == result.NonConformant || c.Verdict == result.Conformant && len(c.Untested) == 0 {
 			kept = append(kept, *c)
 		}
 	}
@@ -97,17 +97,17 @@ func (r *Report) Resume(run *Run) (kept []result.Result, err error) {
 func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
 	all := map[string][]verdict.Attempt{}
 	for i := range r.Checks {
-		if c := r.Checks[i].found(); c.Verdict == result.Unknown {
+		if c := &r.Checks[i].Result; c.Verdict == result.Unknown {
 			all[result.DisplayName(c.Check, c.ServiceCIDR)] = c.AllAttempts()
 		}
 	}
 	return all
 }
 
-// Unsettled returns the names of the checks that are failed, blocked or unknown, and have no known deviation.
+// Unsettled returns the names of the checks that are failed or unknown, and have no known deviation.
 func (r *Report) Unsettled() (names []string) {
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.KnownDeviation == nil && slices.Contains([]result.Verdict{result.NonConformant, result.Blocked, result.Unknown}, c.Verdict) {
+		if c := &r.Checks[i]; c.KnownDeviation == nil && (c.Verdict == result.NonConformant || c.Verdict == result.Unknown) {
 			names = append(names, c.Check)
 		}
 	}

@@ -107,7 +107,7 @@ func (c *CheckVerdict) stateOf(id spec.ID) verdict.State {
 	if c == nil || !c.passedOrFailed() {
 		return ""
 	}
-	for _, o := range c.found().Recorded() {
+	for _, o := range c.Recorded() {
 		switch {
 		case o.Requirement != id:
 		case o.State == verdict.Held, o.State == verdict.Bounded, o.State == verdict.Violated:
@@ -172,7 +172,7 @@ func (m *retester) whyNotProvenFixed(f failure, other *retester) string {
 	switch {
 	case c == nil && m.provenFixedByDedicatedChecks(f, other):
 		return ""
-	case c != nil && (c.found().Violates(f.Requirement) || slices.ContainsFunc(c.failures(), other.withoutCasesOfOtherFailures(f).sharesTrafficCaseWith)):
+	case c != nil && (c.Violates(f.Requirement) || slices.ContainsFunc(c.failures(), other.withoutCasesOfOtherFailures(f).sharesTrafficCaseWith)):
 		return "the check still fails"
 	}
 	return m.whyNotTried(c, f, other.samples())
@@ -223,7 +223,7 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 // passedInCheckOf reports whether a check that known deviation x applies to has passed its requirement.
 func (m *retester) passedInCheckOf(x *Expectation) bool {
 	return slices.ContainsFunc(m.checksOf(x.Requirement), func(c *CheckVerdict) bool {
-		return c.found().VerdictOn(x.Requirement) == result.Conformant && x.known().AppliesTo(c.Check)
+		return c.Result.VerdictOn(x.Requirement) == result.Conformant && x.known().AppliesTo(c.Check)
 	})
 }
 

@@ -167,7 +167,7 @@ func (m *retester) withoutFixedFailures(old CheckVerdict, first *retester) Check
 	}
 	c, rest := CheckVerdict{Result: old.Result, Seed: old.Seed, OutOfScope: old.OutOfScope}, []result.Outcome(nil)
 	c.Requirements, c.Attempts = slices.Clone(c.Requirements), nil
-	for _, o := range old.found().Recorded() {
+	for _, o := range old.Recorded() {
 		switch f := (failure{Outcome: &o, check: &old, cases: o.Facts(false)}); {
 		case o.State == verdict.Violated && m.provenFixedByDedicatedChecks(f, first):
 			c.Requirements = slices.DeleteFunc(c.Requirements, func(id spec.ID) bool { return id == o.Requirement })
@@ -188,8 +188,8 @@ func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
 	switch {
 	case old.Failure != nil && old.KnownDeviation == nil:
 		attempts = append(slices.Clip(attempts), verdict.Attempt{State: verdict.Violated, Evidence: old.failureViews()[0].sentence()})
-	case old.found().Verdict == result.Unknown:
-		attempts = old.found().AllAttempts()
+	case old.Verdict == result.Unknown:
+		attempts = old.AllAttempts()
 	}
 	c.Attempts, c.ServiceCIDR = slices.Concat(attempts, c.Attempts), cmp.Or(c.ServiceCIDR, old.ServiceCIDR)
 }
@@ -197,7 +197,7 @@ func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
 // retryText describes the earlier failure of a check, if a retry has cleared it. Otherwise it is empty.
 func (c *CheckVerdict) retryText() string {
 	i := slices.IndexFunc(c.Attempts, func(a verdict.Attempt) bool { return a.State == verdict.Violated })
-	if i < 0 || c.Red() || c.Verdict == result.Blocked {
+	if i < 0 || c.Red() || len(c.BlockedBy) > 0 {
 		return ""
 	}
 	name := result.DisplayName(checkid.Of(c.Check), c.ServiceCIDR)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/explain"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
@@ -19,13 +20,10 @@ type Root struct {
 	Blocks int `json:"blocks"`
 }
 
-// VerdictOn returns the check's verdict on one of its requirements, or Blocked if another failure explains it. A requirement that the check did not reach
-// because it stopped at a known deviation is not tested, rather than unknown, since other checks may still test it.
+// VerdictOn returns the check's verdict on one of its requirements. A requirement that the check did not reach because it stopped at a known
+// deviation is not tested, rather than unknown, since other checks may still test it.
 func (c *CheckVerdict) VerdictOn(id spec.ID) result.Verdict {
-	if len(c.BlockedBy[id]) > 0 {
-		return result.Blocked
-	}
-	on := c.found().VerdictOn(id)
+	on := c.Result.VerdictOn(id)
 	if on == result.Unknown && c.endedAtKnownDeviation() && !slices.ContainsFunc(c.Outcomes, func(o result.Outcome) bool { return o.State == verdict.Inconclusive }) {
 		return result.NotJudged
 	}
@@ -64,46 +62,30 @@ func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) result.Verdict {
 	worst := result.NotApplicable
 	for _, id := range c.Requirements {
 		if on, x := c.VerdictOn(id), c.For(id).KnownDeviation; isMust(id) && (x == nil || on != result.NonConformant && c.Failure != nil) {
-			worst = result.Worse(worst, on)
+			worst = verdict.Worse(worst, on)
 		}
 	}
 	return worst
 }
 
-// Violates reports whether the check failed one of the requirements, and no other requirement's failure explains that.
-func (c *CheckVerdict) Violates(ids ...spec.ID) bool {
-	return slices.ContainsFunc(ids, func(id spec.ID) bool {
-		return slices.Contains(c.Requirements, id) && c.VerdictOn(id) == result.NonConformant
-	})
-}
-
-// found returns the result as the check reported it, undoing any later change of its verdict from non-conformant or unknown to "blocked".
-func (c *CheckVerdict) found() *result.Result {
-	r := c.Result
-	switch {
-	case r.Verdict != result.Blocked:
-	case r.Failure != nil:
-		r.Verdict = result.NonConformant
-	default:
-		r.Verdict = result.Unknown
+// annotateCauses sets r.Roots, and BlockedBy in checks and requirements. The requirements' verdicts must already be set.
+func (r *Report) annotateCauses(catalogue *spec.Catalogue, decisions [][]verdict.Decision) {
+	var records []explain.Record
+	for i := range r.Checks {
+		records = append(records, explain.Record{ServiceCIDR: r.Checks[i].ServiceCIDR, Outcomes: r.Checks[i].Recorded()})
 	}
-	return &r
-}
-
-var weightByLevel = map[spec.Level]int{spec.May: 1, spec.Should: 2, spec.Must: 3}
-
-// findRootCauses sets r.Roots (the root causes of the failures) and each requirement's BlockedBy. The requirements' verdicts must already be set.
-func (r *Report) findRootCauses() {
-	by := map[spec.ID][]spec.ID{}
-	for _, x := range r.Checks {
-		for id, roots := range x.BlockedBy {
-			by[id] = append(by[id], roots...)
+	by, own := map[spec.ID][]spec.ID{}, map[spec.ID]bool{}
+	for i, causes := range explain.Causes(records, decisions, catalogue) {
+		r.Checks[i].BlockedBy = causes
+		for k, o := range records[i].Outcomes {
+			by[o.Requirement] = append(by[o.Requirement], causes[o.Requirement]...)
+			own[o.Requirement] = own[o.Requirement] || decisions[i][k].Verdict == verdict.Failed && causes[o.Requirement] == nil
 		}
 	}
 	blocks := map[spec.ID]int{}
 	for i := range r.Requirements {
 		v := &r.Requirements[i]
-		if v.Verdict != result.Blocked {
+		if own[v.ID] {
 			continue
 		}
 		v.BlockedBy = union(by[v.ID])
@@ -112,7 +94,7 @@ func (r *Report) findRootCauses() {
 		}
 	}
 	for _, v := range r.Requirements {
-		if v.Verdict == result.NonConformant && !v.KnownDeviation {
+		if v.Verdict == result.NonConformant && !v.KnownDeviation && len(v.BlockedBy) == 0 {
 			r.Roots = append(r.Roots, Root{v.ID, blocks[v.ID]})
 		}
 	}
@@ -138,7 +120,7 @@ func (r *Report) RootsLine() string {
 		names = append(names, fmt.Sprintf("%d more", more))
 	}
 	text := counted(len(r.Roots), "requirement") + " failed"
-	if n := r.Summary.Requirements.Blocked; n > 0 {
+	if n := len(slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return len(v.BlockedBy) == 0 })); n > 0 {
 		text += fmt.Sprintf(", blocking %d more", n)
 	}
 	return text + ": " + strings.Join(names, ", ")
@@ -150,4 +132,12 @@ func blockedText(c *CheckVerdict) string {
 		by = append(by, roots...)
 	}
 	return "probably because of " + plaintext.List(union(by))
+}
+
+// isExplained reports whether each failed or inconclusive outcome of the check has a probable cause in another requirement.
+func (c *CheckVerdict) isExplained() bool {
+	return len(c.BlockedBy) > 0 && !slices.ContainsFunc(c.Requirements, func(id spec.ID) bool {
+		on := c.VerdictOn(id)
+		return (on == result.NonConformant || on == result.Unknown) && len(c.BlockedBy[id]) == 0
+	})
 }

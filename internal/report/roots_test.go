@@ -43,10 +43,15 @@ func withServiceCIDR(cidr string, r result.Result) result.Result {
 	return r
 }
 
+// explained stands for the verdict of a requirement that has a probable cause.
+const explained result.Verdict = "explained"
+
 func verdictsByRequirement(r *Report) map[spec.ID]result.Verdict {
 	got := map[spec.ID]result.Verdict{}
 	for _, v := range r.Requirements {
-		got[v.ID] = v.Verdict
+		if got[v.ID] = v.Verdict; len(v.BlockedBy) > 0 {
+			got[v.ID] = explained
+		}
 	}
 	return got
 }
@@ -69,11 +74,11 @@ func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 		exit         int
 	}{
 		"all red": {results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", red), resultOf("alloc-c", "x", red)},
-			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked, "alloc-c": result.Blocked}, exit: 1},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": explained, "alloc-c": explained}, exit: 1},
 		"through one that is met": {results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", green), resultOf("alloc-c", "x", red)},
-			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": green, "alloc-c": result.Blocked}, exit: 1},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": green, "alloc-c": explained}, exit: 1},
 		"unknown is blocked too": {results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", unknown)},
-			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked}, exit: 1},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": explained}, exit: 1},
 		"interrupted is not": {results: []result.Result{resultOf("alloc-a", "x", red), interrupted},
 			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": unknown}, exit: 1},
 		"unknown does not block": {results: []result.Result{resultOf("alloc-a", "x", unknown), resultOf("alloc-b", "x", red)},
@@ -87,12 +92,12 @@ func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 			want:    map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
 		"a SHOULD blocks a SHOULD": {levels: map[spec.ID]spec.Level{"alloc-a": spec.Should, "alloc-b": spec.Should, "alloc-c": spec.Must},
 			results: []result.Result{resultOf("alloc-a", "x", red), resultOf("alloc-b", "x", red), resultOf("alloc-c", "x", green)},
-			want:    map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked, "alloc-c": green}, exit: 0},
+			want:    map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": explained, "alloc-c": green}, exit: 0},
 		"what is met elsewhere blocks only there": {results: []result.Result{withServiceCIDR("10.0.0.0/24", resultOf("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", resultOf("alloc-a", "x", green)),
 			withServiceCIDR("10.0.0.0/20", resultOf("alloc-b", "x", red))},
 			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
 		"what was not decided on the range blocks there": {results: []result.Result{withServiceCIDR("10.0.0.0/24", resultOf("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", resultOf("alloc-b", "x", red))},
-			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": result.Blocked}, exit: 1},
+			want: map[spec.ID]result.Verdict{"alloc-a": red, "alloc-b": explained}, exit: 1},
 	} {
 		levels := musts
 		if c.levels != nil {
@@ -113,7 +118,7 @@ func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 	accepted := resultOf("alloc-c", "x", result.NonConformant).WithOutcomes([]result.Outcome{
 		{Requirement: "alloc-c", State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Observed: bug.Accepted}}}},
 	})
-	for between, want := range map[result.Verdict]result.Verdict{result.Conformant: result.NonConformant, result.NonConformant: result.Blocked} {
+	for between, want := range map[result.Verdict]result.Verdict{result.Conformant: result.NonConformant, result.NonConformant: explained} {
 		r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), resultOf("alloc-b", "x", between), accepted})
 		if got := verdictsByRequirement(r)["alloc-c"]; got != want {
 			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
@@ -126,17 +131,17 @@ func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
 	both := resultOf("alloc-b", "x", result.NonConformant)
 	both.Requirements = []spec.ID{"alloc-b", "alloc-c"}
 	r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), both})
-	if got := verdictsByRequirement(r); got["alloc-b"] != result.Blocked || got["alloc-c"] != result.NonConformant {
+	if got := verdictsByRequirement(r); got["alloc-b"] != explained || got["alloc-c"] != result.NonConformant {
 		t.Errorf("verdicts %v", got)
 	}
 	x := &r.Checks[slices.IndexFunc(r.Checks, func(x CheckVerdict) bool { return len(x.Requirements) == 2 })]
-	if x.Verdict != result.NonConformant || x.Violates("alloc-b") || !x.Violates("alloc-c") {
+	if x.Verdict != result.NonConformant || x.BlockedBy["alloc-b"] == nil || x.BlockedBy["alloc-c"] != nil {
 		t.Errorf("%+v", x)
 	}
 	// If a check stops at a failed assertion, a requirement that it did not reach is blocked by the same root cause as that failure.
 	both.Failure.Violated, both.Failure.Undecided = []spec.ID{"alloc-b"}, []spec.ID{"alloc-c"}
 	r = build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), both})
-	if got := verdictsByRequirement(r); got["alloc-c"] != result.Blocked || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
+	if got := verdictsByRequirement(r); got["alloc-c"] != explained || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
 		t.Errorf("verdicts %v, roots %v", got, r.Roots)
 	}
 }
@@ -179,7 +184,7 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	if err != nil || !strings.Contains(string(data), `"blockedBy":{"alloc-c":["alloc-a"]}`) || !strings.Contains(string(data), `"blockedBy":["alloc-a"]`) {
 		t.Errorf("%v\n%s", err, data)
 	}
-	if c := r.Summary.Checks; c.NonConformant != 1 || c.Blocked != 1 || c.Conformant != 0 || c.Unknown != 0 {
+	if c := r.Summary.Checks; c.NonConformant != 2 || c.Blocked != 0 || c.Conformant != 0 || c.Unknown != 0 {
 		t.Errorf("counts %+v", c)
 	}
 	// Merging a stored report recomputes its verdicts.
@@ -188,8 +193,8 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, x := range read.Checks {
-		if x.found().Verdict != result.NonConformant {
-			t.Errorf("%s was found %s", x.Check, x.found().Verdict)
+		if x.Verdict != result.NonConformant {
+			t.Errorf("%s was found %s", x.Check, x.Verdict)
 		}
 	}
 }
@@ -249,7 +254,7 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 					}
 				}
 			}
-			if x.Verdict == result.Blocked && x.KnownDeviation != nil {
+			if len(x.BlockedBy) > 0 && x.KnownDeviation != nil {
 				t.Fatalf("seed %d: a known deviation is blocked", seed)
 			}
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report/words"
-	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/search"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Selection records what a run was asked to test, and which list of known deviations it used.
@@ -118,13 +118,13 @@ func (s *Selection) ofShard() bool { return s != nil && s.Shard != nil }
 // Verdicts that only a run or a group of requirements can have. Each replaces "conformant" where that would overstate the result.
 const (
 	// InPart is the verdict of a run that tested only some of the claimed requirements, and passed those.
-	InPart result.Verdict = "conformant-in-part"
+	InPart = verdict.InPart
 	// AsExpected is the verdict of a run whose failures are all known deviations, at least one of them from the user's expectations file.
-	AsExpected result.Verdict = "fails-as-expected"
+	AsExpected = verdict.AsExpected
 	// Unlisted is the verdict of a run in which a known deviation did not occur, so its entry must be removed from the expectations file.
-	Unlisted result.Verdict = "unexpected-pass"
+	Unlisted = verdict.UnexpectedPass
 	// NewFailure is the verdict of a run with an expectations file in which a SHOULD or MAY failed that no entry accepts, and no such MUST.
-	NewFailure result.Verdict = "new-failure"
+	NewFailure = verdict.NewFailure
 )
 
 // list returns the display name of the list of known deviations that the run used.

@@ -127,7 +127,7 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 			t.Fatalf("%s", diffExcerpt(got, want)+", want "+diffExcerpt(want, got))
 		}
 		seen[string(whole.Verdict)] = true
-		if whole.Summary.Checks.Blocked > 0 {
+		if slices.ContainsFunc(whole.Checks, func(c CheckVerdict) bool { return len(c.BlockedBy) > 0 }) {
 			seen["blocked"] = true
 		}
 		if len(whole.UnexpectedPasses) > 0 {

@@ -25,7 +25,7 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 		for _, id := range c.Requirements {
 			on := c.VerdictOn(id)
 			if c.For(id).KnownDeviation != nil && (on == result.NonConformant || on == result.Unknown) || c.Excused[id].Requirement != "" {
-				on = result.Verdict(verdict.Excused)
+				on = verdict.Excused
 			}
 			results[id] = append(results[id], on)
 		}
@@ -44,22 +44,24 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 	require(counts == r.Summary, "field summary does not count the stored verdicts")
 
 	agrees := func(stored result.Verdict, includes func(*RequirementVerdict) bool) bool {
-		has := func(verdicts ...result.Verdict) bool {
-			return slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool {
-				return v.Level == spec.Must && !v.KnownDeviation && slices.Contains(verdicts, v.Verdict) && includes(&v)
-			})
-		}
-		return (!has(result.NonConformant) || stored == result.NonConformant) && (!has(result.Unknown, result.Blocked) || verdict.Verdict(stored).ExitCode() != ExitConformant)
+		return !slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool {
+			// In early revisions, a failure with a probable cause left its group inconclusive.
+			fails := v.Verdict == result.NonConformant && len(v.BlockedBy) == 0
+			open := v.Verdict == result.NonConformant || v.Verdict == result.Unknown
+			return v.Level == spec.Must && !v.KnownDeviation && includes(&v) &&
+				(fails && stored != result.NonConformant || open && stored.ExitCode() == ExitConformant)
+		})
 	}
 	for _, p := range r.Profiles {
+		failed := p.Requirements.Unexcused() + p.Requirements.Blocked
 		supported := map[result.Verdict]bool{
-			result.Conformant: p.MustsOwed() == 0, result.NonConformant: p.Requirements.Unexcused()+p.Requirements.Blocked > 0,
-			result.Unknown: p.Requirements.Unknown > 0, result.Blocked: p.Requirements.Blocked > 0, InPart: true, AsExpected: true, result.NotJudged: true,
+			result.Conformant: p.MustsOwed() == 0, result.NonConformant: failed > 0, result.Unknown: p.Requirements.Unknown+failed > 0,
+			InPart: true, AsExpected: true, result.NotJudged: true,
 		}
 		require(supported[p.Verdict] && agrees(p.Verdict, func(v *RequirementVerdict) bool { return r.countsToward(p.Profile, v) }), "the verdict of profile %s does not follow from its requirements", p.Profile)
 	}
 	failed := slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.Failure != nil && c.KnownDeviation == nil })
 	require(agrees(r.Verdict, func(*RequirementVerdict) bool { return true }) && (failed || r.Verdict != result.NonConformant), "field verdict does not follow from the requirements")
-	require(r.ExitCode() == verdict.Verdict(r.Verdict).ExitCode(), "field exitCode does not follow from the verdict")
+	require(r.ExitCode() == r.Verdict.ExitCode(), "field exitCode does not follow from the verdict")
 	return problems
 }

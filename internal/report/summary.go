@@ -107,7 +107,7 @@ func (r *Report) failureItems() (items []summaryItem) {
 		}
 		items = append(items, item)
 	}
-	for _, v := range r.Results() {
+	for _, v := range r.Requirements {
 		if v.Verdict == result.NonConformant && !v.KnownDeviation && !reported[v.ID] {
 			items = append(items, summaryItem{Text: r.idWithLevel(v.ID), Anchor: string(v.ID)})
 		}
@@ -133,7 +133,7 @@ func (r *Report) idWithLevel(id spec.ID) words.Phrase {
 
 // blockedItems returns one summary item for each failure that left other requirements inconclusive, with the number of those requirements.
 func (r *Report) blockedItems() (items []summaryItem) {
-	blocked := slices.DeleteFunc(r.Results(), func(v RequirementVerdict) bool { return v.Verdict != result.Unknown || len(v.BlockedBy) == 0 })
+	blocked := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != result.Unknown || len(v.BlockedBy) == 0 })
 	cause := func(v RequirementVerdict) string { return formatIDList(v.BlockedBy) }
 	for _, g := range sortLargestFirst(groupBy(blocked, cause)) {
 		items = append(items, summaryItem{Text: words.Say("list", words.Count("n-requirements", len(g)), words.Say("because-of", cause(g[0])))})
@@ -158,7 +158,9 @@ func (r *Report) inconclusiveItems() []summaryItem {
 	if n := r.CutOff(); n > 0 {
 		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", n))})
 	}
-	for _, ids := range sortLargestFirst(groupBy(r.idsWithVerdict(result.Unknown), func(id spec.ID) string { return normalizeReason(r.whyInconclusive(id)) })) {
+	verdicts := r.ByID()
+	unexplained := slices.DeleteFunc(r.idsWithVerdict(result.Unknown), func(id spec.ID) bool { return len(verdicts[id].BlockedBy) > 0 })
+	for _, ids := range sortLargestFirst(groupBy(unexplained, func(id spec.ID) string { return normalizeReason(r.whyInconclusive(id)) })) {
 		undecided = append(undecided, summaryItem{Text: words.Say("labelled", formatIDList(ids), verbatim(r.whyInconclusive(ids[0]))), Anchor: string(ids[0])})
 	}
 	return slices.Concat(ended, truncateItems(maxSummaryItems, undecided), r.blockedItems())
@@ -208,7 +210,7 @@ func (r *Report) countItems() []summaryItem {
 
 // profileItems gives the results of the profiles that fail or are claimed by name.
 func (r *Report) profileItems() (items []summaryItem) {
-	for _, v := range []result.Verdict{result.NonConformant, result.Blocked, result.Unknown, AsExpected, result.NotJudged, InPart, result.Conformant} {
+	for _, v := range []result.Verdict{result.NonConformant, result.Unknown, AsExpected, result.NotJudged, InPart, result.Conformant} {
 		if v == result.NotJudged && r.Selection != nil && r.Selection.Partial() {
 			continue // the user did not select the untested profiles
 		}

@@ -72,7 +72,7 @@ func (e *extendedResult) addFeature(name spec.Profile, v result.Verdict) {
 		list = &e.Supported
 	case result.NonConformant, AsExpected:
 		list = &e.FailedFeatures
-	case result.Unknown, result.Blocked:
+	case result.Unknown:
 		list = &e.UndecidedFeatures
 	case result.NotJudged:
 		list = &e.Untested

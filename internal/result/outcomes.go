@@ -71,8 +71,8 @@ func (r Result) WithOutcomes(outcomes []Outcome) Result {
 	f.Violated, f.Undecided, f.Diagnosed, f.SetUp = nil, nil, false, false
 	r.Outcomes, r.Verdict, r.Untested, r.Failure = outcomes, "", nil, nil
 	for _, o := range outcomes {
-		on := Verdict(o.State.Verdict())
-		if Worse(r.Verdict, on) != r.Verdict {
+		on := o.State.Verdict()
+		if verdict.Worse(r.Verdict, on) != r.Verdict {
 			r.Verdict, r.Reason, r.JudgedBy = on, o.Evidence, o.TestedBy
 		}
 		if !slices.Contains(r.Requirements, o.Requirement) {

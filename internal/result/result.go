@@ -32,28 +32,16 @@ const EarlierAttempt = "first attempt"
 const Interrupted = "interrupted"
 
 // Verdict is what a check says of a candidate.
-type Verdict string
+type Verdict = verdict.Verdict
 
-// The verdicts. NonConformant outweighs Blocked, which outweighs Unknown, which outweighs Conformant. NotJudged and NotApplicable are never counted as a pass. A requirement
-// is judged once one of its checks is; a profile is not called conformant while a MUST of it is not judged.
+// The verdicts that a check can have. NotJudged and NotApplicable never count as a pass.
 const (
-	Conformant    Verdict = "conformant"
-	NonConformant Verdict = "non-conformant"
-	Unknown       Verdict = "unknown"        // the environment or the prober failed
-	Blocked       Verdict = "blocked"        // not met, or unknown, while another requirement that it builds on is not met; only a report says so
-	NotJudged     Verdict = "not judged"     // it binds the candidate, and this run could not decide it: the tier cannot, the range is another, it was left out
-	NotApplicable Verdict = "not applicable" // it does not bind the candidate: a feature that is not claimed, another version, another mode, a declared choice
+	Conformant    = verdict.Passed
+	NonConformant = verdict.Failed
+	Unknown       = verdict.Unknown
+	NotJudged     = verdict.NotTested
+	NotApplicable = verdict.NotApplicable
 )
-
-var weight = map[Verdict]int{NotApplicable: 0, NotJudged: 1, Conformant: 2, Unknown: 3, Blocked: 4, NonConformant: 5}
-
-// Worse returns the verdict that outweighs the other.
-func Worse(a, b Verdict) Verdict {
-	if weight[b] > weight[a] || a == "" {
-		return b
-	}
-	return a
-}
 
 // Result is what one run of one check on one control plane found. It is written to report.json as it stands.
 type Result struct {
@@ -161,7 +149,7 @@ type CaseSeen struct {
 // VerdictOn is what the result says of one of its requirements.
 func (r *Result) VerdictOn(id spec.ID) Verdict {
 	if i := slices.IndexFunc(r.Outcomes, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
-		return Verdict(r.Outcomes[i].State.Verdict())
+		return r.Outcomes[i].State.Verdict()
 	}
 	switch f := r.Failure; {
 	case r.Gap(id) != nil && (f != nil || r.Verdict == Conformant):

@@ -29,7 +29,8 @@ var junitVerdictPattern = regexp.MustCompile(`<property name="verdict" value="([
 
 // verifyRenderedByOtherBuild compares report.json with files that another build rendered, in ways that do not depend on wording.
 func verifyRenderedByOtherBuild(files Files, r *report.Report) (findings []string) {
-	accepted := []string{string(r.Verdict), words.Named(string(r.Verdict)).String(), words.Named(string(r.Conclusion())).String()}
+	stored := string(r.AsStored().Verdict)
+	accepted := []string{stored, words.Named(stored).String(), words.Named(string(r.Conclusion())).String()}
 	for _, name := range slices.Sorted(maps.Keys(verdictPatterns)) {
 		if data, ok := files[name]; ok {
 			if m := verdictPatterns[name].FindSubmatch(data); m == nil || !slices.Contains(accepted, string(m[1])) {

@@ -23,7 +23,7 @@ import (
 
 var rounds = flag.Int("rounds", 1, "how many random changes of each kind to try on each published bundle")
 
-var allVerdicts = []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotJudged, result.NotApplicable, report.InPart}
+var allVerdicts = []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, "blocked", result.NotJudged, result.NotApplicable, report.InPart}
 
 func pickRandom[T any](rnd *rand.Rand, from []T) *T { return &from[rnd.IntN(len(from))] }
 

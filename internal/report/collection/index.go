@@ -56,7 +56,7 @@ func Index(all []Entry) (map[string][]byte, error) {
 		e := &all[i]
 		r := e.Report
 		n, musts := r.ResultCounts(), 0
-		for _, v := range r.Results() {
+		for _, v := range r.Requirements {
 			if v.Level == spec.Must && v.Verdict == result.NonConformant && !v.KnownDeviation {
 				musts++
 			}
@@ -72,7 +72,7 @@ func Index(all []Entry) (map[string][]byte, error) {
 		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s) | %s | %d | %d | %d | %d | %d | %d | %s, %s | %s | %s |\n",
 			report.MarkdownText(r.Submitter.Project), report.MarkdownText(r.Submitter.Version), e.Mode,
 			r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile),
-			report.MarkdownText(r.Overview().ShortScope), n.Conformant, musts, n.Unexcused()-musts, n.KnownDeviations, n.Undecided(), n.NotJudged,
+			report.MarkdownText(r.Overview().ShortScope), n.Conformant, musts, n.Unexcused()-musts, n.KnownDeviations, n.Unknown, n.NotJudged,
 			report.MarkdownText(r.Candidate.Tier), r.Started.Format(time.DateOnly), took.Round(time.Second),
 			report.MarkdownText(r.Submitter.Organization))
 		text, err := e.Report.Markdown()

@@ -28,15 +28,11 @@ type Matrix struct {
 	Requirements []Row `json:"requirements"`
 	// Declarations are the behaviors that each implementation states it has chosen, where several are allowed.
 	Declarations []Declared `json:"declarations"`
-
-	results []map[spec.ID]report.RequirementVerdict // one map for each column
 }
 
 func (m *Matrix) resultText(row Row, column int) string {
 	v := row.Verdicts[column]
-	if v == string(result.Blocked) && column < len(m.results) {
-		v = m.results[column][row.ID].Words()
-	} else if v == NotClaimed {
+	if v == NotClaimed {
 		v = "not in the report"
 	}
 	return words.Result(v).String()
@@ -77,7 +73,7 @@ func Compare(all []Entry) *Matrix {
 	m := &Matrix{}
 	rows, declared := map[spec.ID]*Row{}, map[spec.Declarable]*Declared{}
 	for i := range all {
-		m.Reports, m.results = append(m.Reports, all[i].Name()), append(m.results, all[i].Report.ResultsByID())
+		m.Reports = append(m.Reports, all[i].Name())
 		m.Catalogues = append(m.Catalogues, catalogues.Name(all[i].Report.Catalogue))
 		for _, v := range all[i].Report.Requirements {
 			row := rows[v.ID]

@@ -93,7 +93,7 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	verdicts := make([]map[spec.ID]report.RequirementVerdict, len(all))
 	lines := make([]reportRow, len(all))
 	for i := range all {
-		verdicts[i], lines[i] = all[i].Report.ResultsByID(), reportRowOf(&all[i])
+		verdicts[i], lines[i] = all[i].Report.ByID(), reportRowOf(&all[i])
 	}
 	for i := range spec.Default().Requirements {
 		r := &spec.Default().Requirements[i]
@@ -265,7 +265,7 @@ func (s *builder) buildOverview() *overview {
 	for i, e := range s.newestEntries {
 		o.Newest = append(o.Newest, reportRowOf(e))
 		o.Columns = append(o.Columns, e.Name())
-		byID[i] = e.Report.ResultsByID()
+		byID[i] = e.Report.ByID()
 	}
 	for i := range spec.Default().Requirements {
 		r := &spec.Default().Requirements[i]
@@ -363,7 +363,7 @@ func timelinesByMode(entries []*collection.Entry) (all []versionHistoryTable) {
 		for _, e := range slices.Backward(entries) {
 			if e.Mode == mode {
 				t.Versions = append(t.Versions, e.Version)
-				verdicts = append(verdicts, e.Report.ResultsByID())
+				verdicts = append(verdicts, e.Report.ByID())
 			}
 		}
 		if len(t.Versions) < 2 {
@@ -405,7 +405,7 @@ func (s *builder) buildImplementationPage(name string, all []collection.Entry) *
 		own = append(own, e)
 		l := reportRowOf(e)
 		l.Unjudged, l.Newest = e.Report.WhyNotJudged(), len(page.Lines) == 0 || e.Version == page.Lines[0].Version
-		for _, v := range e.Report.Results() {
+		for _, v := range e.Report.Requirements {
 			if v.Class() == "bad" {
 				l.NotMet = append(l.NotMet, failedRequirement{v.ID, v.Level, e.Report.Why(v.ID, v.Verdict)})
 			}

@@ -8,12 +8,12 @@ var resultKeyByVerdict = map[string]string{
 	"conformant": "passed", "conformant-in-part": "passed",
 	"non-conformant": "failed", "unexpected-pass": "failed", "new-failure": "failed",
 	"known deviation": "known-deviation", "fails-as-expected": "known-deviation",
-	"unknown": "inconclusive", "blocked": "inconclusive",
+	"unknown":    "inconclusive",
 	"not judged": "not-tested", "not applicable": "not-applicable",
 }
 
-// Result returns the message to show for the verdict of a check, requirement, behavior or profile. "blocked" is shown as
-// inconclusive, although report.Report.Results may list it as failed. An unknown verdict is translated by the function Named.
+// Result returns the message to show for the verdict of a check, requirement, behavior or profile.
+// An unknown verdict is translated by the function Named.
 func Result[V ~string](verdict V) Phrase {
 	if key, ok := resultKeyByVerdict[string(verdict)]; ok {
 		return Say(key)

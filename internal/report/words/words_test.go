@@ -35,7 +35,7 @@ func TestWordsAreThereInEveryLanguage(t *testing.T) {
 }
 
 func TestEveryVerdictHasItsWord(t *testing.T) {
-	for _, v := range []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.Blocked, result.NotJudged, result.NotApplicable} {
+	for _, v := range []result.Verdict{result.Conformant, result.NonConformant, result.Unknown, result.NotJudged, result.NotApplicable} {
 		if !slices.Contains(Results, Result(v).Key) {
 			t.Errorf("%s has no word", v)
 		}

@@ -15,14 +15,14 @@ func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalo
 	for i := range records {
 		v.Outcomes = append(v.Outcomes, decideRecord(&records[i], &claim, &policy, catalogue))
 	}
-	markBlockedOutcomes(records, v.Outcomes, catalogue)
 	v.decideRequirements(records, &claim, catalogue)
-	defined := v.decideBehaviors(&claim)
-	v.decideProfiles(&claim, catalogue, defined)
-	v.decideRun(&claim, &policy)
-	if v.Run.ExitCode() == 0 {
-		v.downgradeIncompleteRun(records, policy)
+	musts, allDefined := v.failedMusts(records, catalogue), true
+	for _, b := range sixbehaviors.All() {
+		g, defined := v.decideBehavior(&b, &claim, musts)
+		v.Behaviors, allDefined = append(v.Behaviors, g), allDefined && defined
 	}
+	v.decideProfiles(&claim, catalogue, allDefined)
+	v.Run, v.Objections = v.decideRun(records, &claim, &policy)
 	v.ExitCode = v.Run.ExitCode()
 	return v
 }
@@ -53,13 +53,17 @@ func decideRecord(r *Record, claim *Claim, policy *Policy, catalogue *spec.Catal
 		if o.State == NotReached && decisions[i].Verdict == Unknown && seen[Excused] && !seen[Failed] {
 			decisions[i].Verdict = NotTested // the check stopped at a known deviation
 		}
-		q := catalogue.Get(o.Requirement)
-		must := q != nil && q.Level == spec.Must || o.Reason == Crashed
+		must := isMust(catalogue, o.Requirement) || o.Reason == Crashed
 		if d := &decisions[i]; d.Verdict == Failed && (must || policy.EveryLevel) || d.Verdict == Unknown && must {
 			d.Effect = d.Verdict
 		}
 	}
 	return decisions
+}
+
+func isMust(catalogue *spec.Catalogue, id spec.ID) bool {
+	q := catalogue.Get(id)
+	return q != nil && q.Level == spec.Must
 }
 
 // decideRequirements gives each requirement the worst verdict of its outcomes, and notes what evidence it lacks.
@@ -69,7 +73,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 		if byID[id] == nil {
 			byID[id] = &Requirement{Requirement: cmp.Or(catalogue.Get(id), &spec.Requirement{ID: id})}
 		}
-		byID[id].Verdict = worseVerdict(byID[id].Verdict, verdict)
+		byID[id].Verdict = Worse(byID[id].Verdict, verdict)
 		return byID[id]
 	}
 	for i, record := range records {
@@ -86,7 +90,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			case d.Verdict == Excused:
 				r.hasFullEvidence, r.excusedByUsersExpectations = true, r.excusedByUsersExpectations || record.Accepted[o.Requirement]
 			case o.State == Violated:
-				r.Broken, r.crashed = true, r.crashed || o.Reason == Crashed
+				r.crashed = r.crashed || o.Reason == Crashed
 			case o.State == Held:
 				r.hasFullEvidence = true
 			case o.State == Bounded, o.State == NoCase:
@@ -125,18 +129,14 @@ func (v *Verdicts) decideGroup(name string, complete bool, isMember func(*Requir
 		g.Members = append(g.Members, r)
 		must, counts := r.Level == spec.Must || r.crashed, NotTested
 		switch {
-		case must && r.Broken:
-			counts = Failed
-		case must && r.excusedByUsersExpectations && r.Verdict == NotTested:
-			counts = AsExpected
-		case must && !r.passedOrFailed(), r.Verdict == NotApplicable:
+		case must && (r.Verdict == Failed || r.Verdict == Unknown), r.Verdict == NotApplicable:
 			counts = r.Verdict
 		case must && r.excusedByUsersExpectations:
 			counts = AsExpected
-		case r.passedOrFailed():
+		case r.decided():
 			counts = Passed
 		}
-		g.Verdict, complete = worseVerdict(g.Verdict, counts), complete && (!must || !r.Incomplete)
+		g.Verdict, complete = Worse(g.Verdict, counts), complete && (!must || !r.Incomplete)
 	}
 	if g.Verdict == Passed && !complete {
 		g.Verdict = InPart
@@ -149,31 +149,6 @@ func (g *Group) withdrawPass() {
 	if g.Verdict == Passed || g.Verdict == InPart {
 		g.Verdict = NotTested
 	}
-}
-
-// decideBehaviors decides each requirement group (sixbehaviors.Behavior). It reports whether all their essential (DefinedBy) requirements have a conclusive result.
-func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
-	all = true
-	for _, b := range sixbehaviors.All() {
-		decided, excused := 0, 0
-		for _, r := range v.Requirements {
-			if slices.Contains(b.DefinedBy, r.ID) && r.passedOrFailed() {
-				decided++
-				if r.Verdict == Excused {
-					excused++
-				}
-			}
-		}
-		defined := decided == len(b.DefinedBy)
-		g := v.decideGroup(b.Name, defined && !claim.Unfinished, func(r *Requirement) bool { return b.Includes(r.ID) })
-		if decided == 0 {
-			g.withdrawPass()
-		} else if excused == decided {
-			g.Verdict = worseVerdict(g.Verdict, AsExpected)
-		}
-		v.Behaviors, all = append(v.Behaviors, g), all && defined
-	}
-	return all
 }
 
 func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behaviorsDecided bool) {
@@ -197,30 +172,40 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 	})
 	if claim.Names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) && !narrower {
 		g := v.decideGroup(string(spec.ProfileDistribution), complete && found == len(parts) && !narrower, func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
-		g.Verdict = worseVerdict(g.Verdict, NotTested)
+		g.Verdict = Worse(g.Verdict, NotTested)
 		v.Profiles = append(v.Profiles, g)
 	}
 }
 
-func (v *Verdicts) decideRun(claim *Claim, policy *Policy) {
+// decideRun returns the verdict of the run. The first rule that applies decides.
+func (v *Verdicts) decideRun(records []Record, claim *Claim, policy *Policy) (Verdict, []Objection) {
 	unproven := slices.ContainsFunc(v.Profiles, func(g Group) bool { return claim.Names(spec.Profile(g.Name)) && g.Verdict != Passed })
-	v.Run = v.decideGroup("", !claim.Partial && len(claim.Missing) == 0 && !unproven, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
+	complete := !claim.Partial && len(claim.Missing) == 0 && !unproven
+	all := v.decideGroup("", complete, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
+	failed := func(r *Requirement) bool { return r.Verdict == Failed }
+	tested := func(r *Requirement) bool { return r.hasFullEvidence || r.hasWeakEvidence }
 	switch {
-	case policy.EveryLevel && slices.ContainsFunc(v.Requirements, func(r *Requirement) bool { return r.Broken }):
-		v.Run = worseVerdict(v.Run, NewFailure)
-	case v.Run == AsExpected && !slices.ContainsFunc(v.Requirements, func(r *Requirement) bool { return r.hasFullEvidence || r.hasWeakEvidence }):
-		v.Run = NotTested // every check was skipped
+	case all == Failed:
+		return Failed, nil
+	case policy.EveryLevel && slices.ContainsFunc(v.Requirements, failed):
+		return NewFailure, nil
+	case claim.UnexpectedPass:
+		return UnexpectedPass, nil
+	case claim.Unfinished:
+		return Unknown, nil
+	case all == AsExpected && !slices.ContainsFunc(v.Requirements, tested): // every check was skipped
+		return NotTested, nil
+	case all.ExitCode() != 0:
+		return all, nil
 	}
-	if claim.Unfinished {
-		v.Run = worseVerdict(v.Run, Unknown)
+	if objections := v.objections(records, policy); len(objections) > 0 {
+		return Unknown, objections
 	}
-	if claim.UnexpectedPass {
-		v.Run = worseVerdict(v.Run, UnexpectedPass)
-	}
+	return all, nil
 }
 
-// downgradeIncompleteRun changes a passing run to Unknown if its setup failed for some checks, or if it tested less than the policy requires.
-func (v *Verdicts) downgradeIncompleteRun(records []Record, policy Policy) {
+// objections returns what keeps a run from passing although no requirement does: checks lost to its setup, or less tested than the user asked.
+func (v *Verdicts) objections(records []Record, policy *Policy) []Objection {
 	var lost, untested []spec.ID
 	for i, r := range records {
 		for k, o := range r.Outcomes {
@@ -239,11 +224,7 @@ func (v *Verdicts) downgradeIncompleteRun(records []Record, policy Policy) {
 	for _, p := range policy.Selected {
 		objections = append(objections, Objection{Undecided, v.undecidedIn(&p, records), p.Name})
 	}
-	for _, o := range objections {
-		if len(o.Requirements) > 0 {
-			v.Run, v.Objections = Unknown, append(v.Objections, o)
-		}
-	}
+	return slices.DeleteFunc(objections, func(o Objection) bool { return len(o.Requirements) == 0 })
 }
 
 // undecidedIn returns the applicable requirements of a part if none of them was decided, and otherwise nil.
@@ -259,7 +240,7 @@ func (v *Verdicts) undecidedIn(p *Part, records []Record) (open []spec.ID) {
 	for _, r := range v.Requirements {
 		switch {
 		case r.Verdict == NotApplicable || !slices.Contains(p.Requirements, r.ID):
-		case r.passedOrFailed(), r.skipped:
+		case r.decided(), r.skipped:
 			return nil
 		default:
 			open = append(open, r.ID)

@@ -40,9 +40,9 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomRun)) {
 	all := spec.Default().Requirements
 	for seed := range effort.Samples(uint64(120)) {
 		r := &randomRun{Rand: rand.New(rand.NewPCG(seed, 0)), claim: Claim{CoversDistribution: true}}
-		for _, cidr := range []string{"", "10.96.0.0/24"} {
+		for range 2 {
 			for indexes := range slices.Chunk(r.Perm(len(all)), 3) {
-				record := Record{ServiceCIDR: cidr}
+				var record Record
 				for _, i := range indexes {
 					record.Outcomes = append(record.Outcomes, Outcome{Requirement: all[i].ID, State: Held})
 				}
@@ -89,11 +89,14 @@ func TestAFailedCaseNeverEndsAsAPass(t *testing.T) {
 		_, o := r.randomOutcome()
 		r.setRandomState(o, Violated)
 		v := r.decide()
-		if got := v.requirementByID(o.Requirement).Verdict; got != Failed && got != Blocked {
+		if got := v.requirementByID(o.Requirement).Verdict; got != Failed {
 			t.Errorf("%s is %s", o.Requirement, got)
 		}
 		for _, g := range v.groupsOf(o.Requirement) {
-			if g.Verdict != Failed {
+			// A behavior may leave the failure to another one, which then fails.
+			sideEffect := sixbehaviors.Named(g.Name) != nil && g.Verdict == Unknown &&
+				slices.ContainsFunc(v.Behaviors, func(other Group) bool { return other.Verdict == Failed })
+			if g.Verdict != Failed && !sideEffect {
 				t.Errorf("%s failed, but %s is %s", o.Requirement, g.Name, g.Verdict)
 			}
 		}
@@ -113,7 +116,7 @@ func TestNarrowingAClaimChangesNothingInsideIt(t *testing.T) {
 				if got.Verdict != NotApplicable {
 					t.Errorf("%s is not claimed, but %s", got.ID, got.Verdict)
 				}
-			case got.Broken != want.Broken, got.Incomplete != want.Incomplete, got.Verdict != want.Verdict && want.Verdict != Blocked:
+			case got.Incomplete != want.Incomplete, got.Verdict != want.Verdict:
 				t.Errorf("%s was %+v, and is %+v under %v", got.ID, want, got, r.claim.Profiles)
 			}
 		}
@@ -180,7 +183,7 @@ func TestAKnownDeviationCoversOnlyItsOutcome(t *testing.T) {
 			t.Errorf("the known failure is %s", got.Verdict)
 		}
 		r.setAllOutcomes(o.Requirement, Violated, false) // the requirement now also fails in its other check, which has no known deviation
-		if got := r.decide().requirementByID(o.Requirement); !got.Broken {
+		if got := r.decide().requirementByID(o.Requirement); got.Verdict != Failed {
 			t.Errorf("another failure is %s", got.Verdict)
 		}
 	})

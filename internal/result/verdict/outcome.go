@@ -104,8 +104,7 @@ func AddFailures(outcomes, others []Outcome) []Outcome {
 
 // Record is one run of one check. It has at most one outcome for each requirement.
 type Record struct {
-	ServiceCIDR string
-	Outcomes    []Outcome
+	Outcomes []Outcome
 	// Accepted has the requirements whose outcome known deviations accept. The value is true if that takes an entry of the user's own.
 	Accepted map[spec.ID]bool
 	// OutOfScope is set if what the check left untested, such as an API server restart, cannot be tested on a single ordinary cluster, and so is not required.

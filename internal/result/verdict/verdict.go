@@ -6,29 +6,33 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Verdict is the result of an outcome, a requirement, a profile or a run. The values are those of report.json, except for Excused.
+// Verdict is the result of an outcome, a check, a requirement or a group of requirements. Its values are those of report.json, except for
+// Excused, which is stored as Failed with a known deviation.
 type Verdict string
 
 // The verdicts. InPart, AsExpected, UnexpectedPass and NewFailure are only for groups of requirements.
 const (
-	NotApplicable  Verdict = "not applicable"
-	NotTested      Verdict = "not judged"
+	NotApplicable  Verdict = "not applicable" // it is about an unclaimed feature, another version, another mode or a declared choice
+	NotTested      Verdict = "not judged"     // it applies, but the run did not select it or could not test it
 	Passed         Verdict = "conformant"
 	Excused        Verdict = "known deviation"
 	InPart         Verdict = "conformant-in-part"
 	AsExpected     Verdict = "fails-as-expected"
-	Unknown        Verdict = "unknown"
-	Blocked        Verdict = "blocked"
+	Unknown        Verdict = "unknown" // the environment or another failure kept a check from deciding
 	UnexpectedPass Verdict = "unexpected-pass"
 	NewFailure     Verdict = "new-failure"
 	Failed         Verdict = "non-conformant"
 )
 
-// verdictPrecedence lists the verdicts so that each overrides those before it.
-var verdictPrecedence = []Verdict{NotApplicable, NotTested, Passed, Excused, InPart, AsExpected, Unknown, Blocked, UnexpectedPass, NewFailure, Failed}
+// precedence lists the verdicts so that each overrides those before it.
+var precedence = []Verdict{"", NotApplicable, NotTested, Passed, Excused, InPart, AsExpected, Unknown, UnexpectedPass, NewFailure, Failed}
 
-func worseVerdict(a, b Verdict) Verdict {
-	return verdictPrecedence[max(0, slices.Index(verdictPrecedence, a), slices.Index(verdictPrecedence, b))]
+// Worse returns the verdict that overrides the other.
+func Worse(a, b Verdict) Verdict {
+	if slices.Index(precedence, b) > slices.Index(precedence, a) {
+		return b
+	}
+	return a
 }
 
 // ExitCode is the exit code of a run with this verdict.
@@ -58,8 +62,6 @@ type Verdicts struct {
 // Decision is the verdict on one outcome.
 type Decision struct {
 	Verdict Verdict
-	// Causes are the failed requirements that explain a Blocked outcome. The report lists the outcome under them.
-	Causes []spec.ID
 	// Effect is Failed or Unknown if the outcome keeps the run from passing, and otherwise empty.
 	Effect Verdict
 }
@@ -68,8 +70,6 @@ type Decision struct {
 type Requirement struct {
 	*spec.Requirement
 	Verdict Verdict
-	// Broken is set if a case failed that no known deviation covers, whether the verdict is Failed or Blocked.
-	Broken bool
 	// Incomplete is set if the requirement was not fully tested, although one ordinary cluster could test it.
 	Incomplete bool
 	// Checks is the number of check results for the requirement, and LeftOut is how many of them did not test it.
@@ -78,11 +78,11 @@ type Requirement struct {
 	hasFullEvidence, hasWeakEvidence, excusedByUsersExpectations, crashed, skipped bool
 }
 
-func (r *Requirement) passedOrFailed() bool {
-	return r.Verdict == Passed || r.Verdict == Excused || r.Broken
+func (r *Requirement) decided() bool {
+	return r.Verdict == Passed || r.Verdict == Excused || r.Verdict == Failed
 }
 
-// Group is the verdict on a set of requirements: a sixbehaviors.Behavior or a profile.
+// Group is the verdict on a set of requirements: a behavior or a profile.
 type Group struct {
 	Name    string
 	Verdict Verdict

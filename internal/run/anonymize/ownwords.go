@@ -58,7 +58,7 @@ func textOfChecks(r *report.Report) (requests, decided string) {
 			o := &c.Outcomes[k]
 			redact.Record([]any{o.Facts(false), o.Facts(true), o.Settings}, into(&sent))
 		}
-		if c.Verdict != result.Unknown && c.Verdict != result.Blocked {
+		if c.Verdict != result.Unknown && len(r.Checks[i].BlockedBy) == 0 {
 			c.Attempts = nil
 			c.Evidence = slices.DeleteFunc(slices.Clone(c.Evidence), func(e result.Evidence) bool { return e.Name == result.EarlierAttempt })
 			redact.Record(c, into(&all))

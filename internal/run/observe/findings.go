@@ -160,7 +160,7 @@ func (f *Findings) readObserverResults(o *observer, results []report.CheckVerdic
 func whyNotWorking(results []report.CheckVerdict) string {
 	failure := func(own bool) string {
 		for i := range results {
-			if c := &results[i]; c.Failure != nil && c.KnownDeviation == nil && c.Violates(c.Requirements[0]) == own {
+			if c := &results[i]; c.Failure != nil && c.KnownDeviation == nil && (c.Violates(c.Requirements[0]) && len(c.BlockedBy[c.Requirements[0]]) == 0) == own {
 				message, _, _ := strings.Cut(c.Failure.Message, "\n")
 				return c.Title + ", " + message
 			}

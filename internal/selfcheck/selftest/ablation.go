@@ -59,7 +59,7 @@ func (a *Ablation) recordClaimedRun(r *report.Report, feature string) {
 	for _, c := range r.Checks {
 		own := slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
 		switch bad := c.Verdict == result.NonConformant || c.Verdict == result.Unknown; {
-		case (bad || c.Verdict == result.Blocked) && own:
+		case bad && own:
 			a.Own++
 		case bad && !own && len(c.BlockedBy) == 0 && slices.Contains(c.Uses, feature):
 			a.UsedBy = append(a.UsedBy, c.DisplayName())

@@ -73,11 +73,6 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		var broken []spec.ID
 		for k := range r.Checks {
 			broken = append(broken, r.Checks[k].BrokenMusts()...)
-			for id := range r.Checks[k].BlockedBy { // BrokenMusts omits failures that are attributed to another failure
-				if r.Checks[k].Result.VerdictOn(id) == result.NonConformant {
-					broken = append(broken, id)
-				}
-			}
 		}
 		if (r.ExitCode() == report.ExitConformant) != (c.fails == nil) || slices.ContainsFunc(c.fails, func(id spec.ID) bool { return !slices.Contains(broken, id) }) {
 			var summary strings.Builder
