@@ -422,6 +422,7 @@ func (cp *ControlPlane) AddedAnnotationBytes(ctx context.Context) int {
 // feature gates. The returned ControlPlane has the same ranges and namespace. The server stops when the check ends.
 func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *ControlPlane {
 	ginkgo.GinkgoHelper()
+	cp.log.Obstruct("the check starts a second API server")
 	var access candidate.Access
 	own, err := candidate.OwnServer(cp.lease)
 	if err == nil {

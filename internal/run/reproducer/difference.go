@@ -40,24 +40,22 @@ func (p *plan) expectDifferences(correct []*runResponses, s *step, message strin
 	if s.recordedResponse.MediaType == correct[0].responses[s].MediaType {
 		subjects = append(subjects, slices.Sorted(maps.Keys(paths))...)
 	}
-	recording := p.recordedRun()
 	var found []difference
-	for _, subject := range subjects {
-		if freeFormFieldPattern.MatchString(subject) {
+	for len(subjects) > 0 {
+		subject := subjects[0]
+		subjects = subjects[1:]
+		c, differs := p.telltale(correct, s, p.entryConditions(correct[0], s, subject, message))
+		if list, _, _ := strings.Cut(subject, "[*]"); differs { // the other entries, and their fields, may differ in another cluster
+			subjects = slices.DeleteFunc(subjects, func(other string) bool { return strings.HasPrefix(other, list+"[") })
+		} else if !freeFormFieldPattern.MatchString(subject) {
+			c, differs = p.telltale(correct, s, p.candidateConditions(correct, s, subject))
+		}
+		if !differs {
 			continue
 		}
-		for _, c := range p.candidateConditions(correct, s, subject) {
-			differs := !slices.ContainsFunc(correct, func(r *runResponses) bool {
-				holds, known := r.meetsCondition(s, c)
-				return holds || !known
-			})
-			if holds, _ := recording.meetsCondition(s, c); holds && differs {
-				missing := s.recordedResponse.textOf(subject) == "" || correct[0].responses[s].textOf(subject) == ""
-				if evidence := p.relevanceScore(message, subject, s.recordedResponse.textOf(subject), stableValue(correct, s, subject), missing); evidence > 0 {
-					found = append(found, difference{c, evidence})
-				}
-				break
-			}
+		missing := s.recordedResponse.textOf(subject) == "" || correct[0].responses[s].textOf(subject) == ""
+		if evidence := p.relevanceScore(message, subject, s.recordedResponse.textOf(subject), stableValue(correct, s, subject), missing); evidence > 0 {
+			found = append(found, difference{c, evidence})
 		}
 	}
 	slices.SortStableFunc(found, func(a, b difference) int { return cmp.Compare(b.relevance, a.relevance) })
@@ -68,6 +66,37 @@ func (p *plan) expectDifferences(correct []*runResponses, s *step, message strin
 		s.referenceValueComment = referenceValueNote(correct, s, found[0].Subject)
 	}
 	return len(found) > 0
+}
+
+// telltale returns the first of the conditions that the recorded response to s meets, and that of no correct run does.
+func (p *plan) telltale(correct []*runResponses, s *step, conditions []transcript.Condition) (transcript.Condition, bool) {
+	recording := p.recordedRun()
+	for _, c := range conditions {
+		if holds, _ := recording.meetsCondition(s, c); holds && !slices.ContainsFunc(correct, func(r *runResponses) bool {
+			holds, known := r.meetsCondition(s, c)
+			return holds || !known
+		}) {
+			return c, true
+		}
+	}
+	return transcript.Condition{}, false
+}
+
+// entryConditions returns, if subject is the names of a list's entries, conditions that an entry which the message mentions is present or absent.
+// The whole list would not recur: its order and its other entries depend on the cluster, and the transcript omits some.
+func (p *plan) entryConditions(correct *runResponses, s *step, subject, message string) (all []transcript.Condition) {
+	if !strings.Contains(subject, "[*].") {
+		return nil
+	}
+	for name := range strings.FieldsSeq(s.recordedResponse.textOf(subject) + " " + correct.responses[s].textOf(subject)) {
+		if !mentionsValue(message, name) {
+			continue
+		}
+		pattern := "(^| )" + p.expand(p.templateOf(name), regexp.QuoteMeta, func(v *variable) string { return string(v.placeholder()) }) + "( |$)"
+		present := transcript.Condition{Subject: subject, Operator: transcript.Matches, Value: pattern}
+		all = append(all, present, present.Not())
+	}
+	return all
 }
 
 // candidateConditions returns conditions on subject (a JSONPath, the status or a header) that might describe the bug, the most general first. None
