@@ -2,6 +2,7 @@ package differential
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -101,9 +102,7 @@ func (s Server) send(ctx context.Context, request, mediaType, accept string, bod
 		return apiResponse{}, err
 	}
 	if len(body) > 0 {
-		if mediaType == "" {
-			mediaType = "application/json"
-		}
+		mediaType = cmp.Or(mediaType, "application/json")
 		r.Header.Set("Content-Type", mediaType)
 	}
 	if accept != "" {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -116,12 +117,7 @@ const policyExemptionAdvice = "exempt namespaces with the label " + testobjects.
 func suggestFix(kind string, refusal error) string {
 	text := strings.ToLower(refusal.Error())
 	mentions := func(words ...string) bool {
-		for _, word := range words {
-			if strings.Contains(text, word) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 	}
 	switch {
 	case mentions(`forbidden: user "`, "endpoint address"):

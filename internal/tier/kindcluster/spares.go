@@ -1,6 +1,7 @@
 package kindcluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -185,9 +186,7 @@ func (s *Spares) loadProxyConfig(plane nodes.Node, onPlane func(string) (string,
 		return fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
 	s.mode, _ = parsed["mode"].(string)
-	if s.mode == "" {
-		s.mode = environment.DefaultProxyMode
-	}
+	s.mode = cmp.Or(s.mode, environment.DefaultProxyMode)
 	token, err := onPlane("kubectl -n kube-system create token kube-proxy --duration 48h\n")
 	if err != nil {
 		return fmt.Errorf("create a token for kube-proxy: %w", err)

@@ -176,12 +176,7 @@ func (w *world) isDraining(n *corev1.Node) bool {
 	if n == nil || isNodeBeingDeleted.In(w.book).Do(n) {
 		return true
 	}
-	for _, t := range n.Spec.Taints {
-		if t.Key == "ToBeDeletedByClusterAutoscaler" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == "ToBeDeletedByClusterAutoscaler" })
 }
 
 // StartPod implements candidate.DataPlane.

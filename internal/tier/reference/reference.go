@@ -4,6 +4,7 @@
 package reference
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -69,9 +70,7 @@ var _ candidate.Candidate = (*Reference)(nil)
 
 // New makes the reference. Control planes are started when they are asked for. The error says that the options make no sense.
 func New(options Options) (*Reference, error) {
-	if options.Version == "" {
-		options.Version = apiserver.DefaultVersion
-	}
+	options.Version = cmp.Or(options.Version, apiserver.DefaultVersion)
 	minor, err := apiserver.EffectiveMinor(options.Version, options.Variants)
 	if err != nil {
 		return nil, err

@@ -292,12 +292,7 @@ func (w *world) backendAt(to netip.AddrPort, protocol corev1.Protocol) (backend 
 		if p.killed {
 			return false
 		}
-		for _, port := range p.Ports {
-			if port.Number == int(to.Port()) && port.Protocol == protocol {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(p.Ports, func(port candidate.PodPort) bool { return port.Number == int(to.Port()) && port.Protocol == protocol })
 	}
 	if p := w.podsByAddress[to.Addr()]; p != nil {
 		if answers(p) {

@@ -1,6 +1,7 @@
 package standing
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -50,9 +51,7 @@ func Shell(o ShellOptions) (code int, err error) {
 	argv := o.Command
 	if len(argv) == 0 {
 		argv = []string{os.Getenv("SHELL")}
-		if argv[0] == "" {
-			argv[0] = "/bin/sh"
-		}
+		argv[0] = cmp.Or(argv[0], "/bin/sh")
 	}
 	program, err := lookPath(argv[0], process.BeforeOwnPath(r.Path))
 	if err != nil {

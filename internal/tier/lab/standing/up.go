@@ -130,9 +130,7 @@ func stateFilesOf(dir, name string) (stateFiles, error) {
 	if err := CheckName(name); err != nil {
 		return stateFiles{}, err
 	}
-	if name == "" {
-		name = DefaultName
-	}
+	name = cmp.Or(name, DefaultName)
 	if dir != "" {
 		return stateFiles{dir, name}, nil
 	}
@@ -343,9 +341,7 @@ func List(dir string) (up []*Running, err error) {
 
 // NotUp returns the error for a lab that is not running. The message lists the running labs. The arguments are the same as for Status.
 func NotUp(dir, name string) error {
-	if name == "" {
-		name = DefaultName
-	}
+	name = cmp.Or(name, DefaultName)
 	var others []string
 	up, _ := List(dir) // ignore errors: an unreadable state file is reported when the user selects that lab
 	for _, r := range up {

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -150,9 +151,7 @@ var serverSideApplyFaults = []requestFaultEdit{
 		spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) { applyCreates.In(b).Off() }},
 	{fault.New("apply-manager-optional", "A server-side apply without a fieldManager is attributed to \"unknown\".",
 		spec.APIApplyManagerRequired), applyManagerNamed.Replaced(func(o *metav1.PatchOptions, _ types.PatchType) field.ErrorList {
-		if o.FieldManager == "" {
-			o.FieldManager = "unknown"
-		}
+		o.FieldManager = cmp.Or(o.FieldManager, "unknown")
 		return nil
 	})},
 	{fault.New("apply-json-only", "Server-side apply accepts only JSON.",

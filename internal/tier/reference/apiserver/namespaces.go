@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,9 +25,7 @@ func (namespaceStrategy) defaults(_ *Server, obj object) {
 		}
 		ns.Labels[corev1.LabelMetadataName] = ns.Name
 	}
-	if ns.Status.Phase == "" {
-		ns.Status.Phase = corev1.NamespaceActive
-	}
+	ns.Status.Phase = cmp.Or(ns.Status.Phase, corev1.NamespaceActive)
 }
 
 func (namespaceStrategy) create(_ *Server, obj object, _ bool) (transaction, error) {

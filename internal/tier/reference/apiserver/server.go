@@ -11,6 +11,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,12 +117,8 @@ type Server struct {
 
 // New makes a server with its default namespaces, its ServiceCIDR and its "kubernetes" Service. It does not listen yet.
 func New(options Options) (*Server, error) {
-	if options.Version == "" {
-		options.Version = DefaultVersion
-	}
-	if options.Address == "" {
-		options.Address = "127.0.0.1:0"
-	}
+	options.Version = cmp.Or(options.Version, DefaultVersion)
+	options.Address = cmp.Or(options.Address, "127.0.0.1:0")
 	if options.Seed == 0 {
 		options.Seed = rand.Uint64()
 	}

@@ -1,6 +1,8 @@
 package apiserver
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -44,12 +46,7 @@ func (s *Server) refuseAbsent(svc, old *corev1.Service) error {
 	uses(spec.FeatureSourceRanges, at.Child("loadBalancerSourceRanges"), func(v *corev1.Service) bool { return len(v.Spec.LoadBalancerSourceRanges) > 0 })
 	uses(spec.FeatureTrafficDistribution, at.Child("trafficDistribution"), func(v *corev1.Service) bool { return v.Spec.TrafficDistribution != nil })
 	uses(spec.FeatureNodePort, at.Child("ports"), func(v *corev1.Service) bool {
-		for _, p := range v.Spec.Ports {
-			if p.NodePort != 0 {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(v.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 })
 	})
 	if len(refused) > 0 {
 		return apierrors.NewInvalid(services.gvk.GroupKind(), svc.Name, refused)

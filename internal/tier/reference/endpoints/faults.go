@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -169,12 +170,7 @@ var sliceFaults = []faultEdit{
 }
 
 func isOwnedBy(slice *discoveryv1.EndpointSlice, svc *corev1.Service) bool {
-	for _, o := range slice.OwnerReferences {
-		if o.UID == svc.UID {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slice.OwnerReferences, func(o metav1.OwnerReference) bool { return o.UID == svc.UID })
 }
 
 func usePrimaryFamilyOnly(b *book) {
