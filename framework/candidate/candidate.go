@@ -53,6 +53,9 @@ type Description struct {
 	Declarations map[spec.Declarable]string `json:"declarations,omitempty"`
 	// LoadBalancer is what the implementation's own load balancer needs on a Service.
 	LoadBalancer LoadBalancerSettings `json:"loadBalancer,omitzero"`
+	// Preexisting says that the suite did not build the cluster. It may have firewalls, quotas and the controllers of any
+	// distribution, and it does not share the CPUs of the machine that runs the checks.
+	Preexisting bool `json:"preexisting,omitempty"`
 	// Careful says that others use the candidate, and could feel what goes beyond pods and ordinary Services. No
 	// request may have it make load balancers, which cost something.
 	Careful bool `json:"careful,omitempty"`

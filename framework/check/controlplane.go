@@ -85,7 +85,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.Exclusive, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(checkid.Of(d.Name) + cidr),
-		log: &history.Log{Traffic: d.Traffic, Timeline: d.Timeline}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
+		log: &history.Log{Traffic: d.Traffic, Timeline: d.Timeline}, serial: &atomic.Int64{}, usersCluster: what.Preexisting,
 	}
 	cp.log.BeforeForgetting = func(h history.History) { cp.model.At(h, func(*recap.Cluster) {}) }
 	cp.invariants = newInvariants(cp, what)

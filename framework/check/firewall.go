@@ -14,10 +14,10 @@ import (
 )
 
 // verifyNoFirewall ends the check as inconclusive if a case lost packets on a path that drops them even without a Service: to a
-// backend's pod IP and port, or to unused node ports of another node. Only a real cluster has such firewalls.
+// backend's pod IP and port, or to unused node ports of another node. Only a preexisting cluster has such firewalls.
 func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
-	if n.description.Tier != "cluster" {
+	if !n.description.Preexisting {
 		return
 	}
 	dropped := func(o candidate.Outcome) bool { return o.Result == candidate.Dropped }
@@ -60,7 +60,7 @@ func (p *casePoller) verifyNoFirewallEarly(ctx context.Context) {
 // noteOpenPath remembers that a client's UDP traffic reaches the node ports of a node. Probing an unused port later cannot always prove that, because
 // the proof is an ICMP error. Linux sends each client only one error per second (net.ipv4.icmp_ratelimit), and failing probes use up that allowance.
 func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {
-	if n.description.Tier != "cluster" {
+	if !n.description.Preexisting {
 		return
 	}
 	reached := func(o candidate.Outcome) bool { return o.Result == candidate.Answered || o.Result == candidate.Refused }

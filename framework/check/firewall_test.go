@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", 
 		corev1.ProtocolTCP: {verdict: result.Unknown, reason: "positive control: the network drops UDP"},
 	} {
 		declareCheck(fmt.Sprintf("after another node port has answered over %s", earlier), func(ctx context.Context, net *Network) {
-			net.description.Tier = "cluster"
+			net.description.Preexisting = true
 			first, _ := net.NodePorts()
 			node := netip.MustParseAddr("192.0.2.1")
 			net.plane = planeWithNodeAddress{net.plane, node}
@@ -66,7 +66,7 @@ var _ = ginkgo.Describe("a wait for UDP in a network that was found to block it"
 		"goes on if only TCP was blocked":       {[]string{"TCP"}, ConvergenceBound / 10, false, wantResult{verdict: result.NonConformant, message: []string{"goes on"}}},
 	} {
 		declareCheck("with a known firewall "+name, func(ctx context.Context, net *Network) {
-			net.description.Tier, net.description.BlockedProtocols, net.virtual = "cluster", c.blocked, false
+			net.description.Preexisting, net.description.BlockedProtocols, net.virtual = true, c.blocked, false
 			backend := net.Start(ctx, candidate.Pod{Node: "node-1"})
 			if !c.pathOpen {
 				fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }

@@ -36,7 +36,7 @@ func Meter() (shortage func(keptUp bool) string) {
 	if harness.Active.Candidate == nil || harness.OnVirtualClock() {
 		return meter()
 	}
-	if harness.Active.Candidate.Describe().Tier == "cluster" { // an existing cluster has CPUs of its own
+	if harness.Active.Candidate.Describe().Preexisting { // such a cluster has CPUs of its own
 		return meter(memoryResource)
 	}
 	return meter(memoryResource, cpuResource)

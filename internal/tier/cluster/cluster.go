@@ -195,6 +195,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		Implementation: "kubernetes", Version: kubeversion.OfServer(server.GitVersion, server.Major, server.Minor), Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
 		Admission: &environment.Admission{}, Patience: patience, HostPorts: o.HostPorts, Components: map[string]string{"go": server.GoVersion},
 	}
+	c.description.Preexisting = c.description.Tier == "cluster"
 	c.description.AddDigests(o.Digests)
 	if c.description.Version != server.GitVersion {
 		c.description.Components["gitVersion"] = server.GitVersion
