@@ -87,9 +87,9 @@ type Description struct {
 	// ServiceCIDRPool limits the ServiceCIDRs that checks add to the Shared control plane.
 	ServiceCIDRPool environment.ServiceCIDRPool `json:"serviceCIDRPool,omitzero"`
 	// Admission is set where the operators may have configured what the API server admits. A run asks it before it
-	// begins (check.FindAdmission), and puts here what it found. nil means that Services are stored as they are sent.
+	// begins (probe.Admission), and puts here what it found. nil means that Services are stored as they are sent.
 	Admission *environment.Admission `json:"admission,omitempty"`
-	// Unserved are optional features that the claim only implies, and that the proxy ignores (check.FindUnserved). Their traffic is not tested.
+	// Unserved are optional features that the claim only implies, and that the proxy ignores (probe.Unserved). Their traffic is not tested.
 	// The list has spec.HostAccess if that is not declared, and the host network reaches no Service.
 	Unserved []string `json:"unserved,omitempty"`
 	// Shared is what all checks share that ask for no range of their own, and that one of them may have for itself while no other check runs: the ranges of a cluster.
@@ -99,7 +99,7 @@ type Description struct {
 	Nobody []netip.Addr `json:"nobody,omitempty"`
 	// Witnesses says that every node has the addresses Witness itself, and refuses connections to them.
 	Witnesses bool `json:"witnesses,omitempty"`
-	// Surroundings are what the network around the nodes does with addresses that nobody has, where a run has asked it (check.FindSurroundings).
+	// Surroundings are what the network around the nodes does with addresses that nobody has, where a run has asked it (probe.Surroundings).
 	Surroundings []environment.Surrounding `json:"surroundings,omitempty"`
 	// Components are further versions worth recording ("etcd": "3.6.5", "go": "1.26.8").
 	Components map[string]string `json:"components,omitempty"`

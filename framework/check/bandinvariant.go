@@ -47,8 +47,8 @@ const sharedServerHeadroom = 128
 
 func (b *bandInvariant) initPools(cp *ControlPlane) {
 	b.cp = cp
-	b.rangesChanged.Store(len(cp.further) > 0)
-	for _, cidr := range cp.lease.ServiceCIDRs() {
+	b.rangesChanged.Store(len(cp.description.FurtherServiceCIDRs) > 0)
+	for _, cidr := range cp.workspace.Lease.ServiceCIDRs() {
 		bands := BandsOf(cidr)
 		size, _ := bands.DynamicCount().Float64()
 		b.pools = append(b.pools, &bandedPool{
@@ -109,7 +109,7 @@ func hasMalformedClusterIP(requested *corev1.Service) bool {
 
 func (b *bandInvariant) upperBandHasRoom(p *bandedPool) bool {
 	headroom := p.upperBandSize / 4 // allow for values that earlier checks made the server leak
-	if !b.cp.exclusive {
+	if !b.cp.declared.Exclusive {
 		headroom = max(headroom, sharedServerHeadroom)
 	}
 	return p.upperBandSize-len(p.takenValues)-int(b.maxPendingAllocations.Load()) > headroom
@@ -118,14 +118,14 @@ func (b *bandInvariant) upperBandHasRoom(p *bandedPool) bool {
 // markClusterValuesTaken marks the values of all Services and IPAddress objects as taken, and reports whether it could list them. Listing is rare: it follows a
 // lower-band allocation, which a correct server makes only when the upper band is full.
 func (b *bandInvariant) markClusterValuesTaken(ctx context.Context) bool {
-	services, err := b.cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	services, err := b.cp.workspace.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return false
 	}
 	for i := range services.Items {
 		b.markTaken(writes.Held(&services.Items[i])...)
 	}
-	addresses, err := b.cp.client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{})
+	addresses, err := b.cp.workspace.Client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return apierrors.IsNotFound(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // A case can fail because the behavior under test is wrong, or because its network path does not work at all, such as from the
@@ -249,7 +250,7 @@ func (n *Network) createPlainService(ctx context.Context, p trafficPath, pods []
 }
 
 // NoLoadBalancerClass is a loadBalancerClass that nothing implements, so that a check can write the status itself.
-const NoLoadBalancerClass = "service-conformance/none"
+const NoLoadBalancerClass = testobjects.NoLoadBalancerClass
 
 // matchingDestination returns this Service's counterpart of the destination of c: its cluster IP, node port, external IP or load balancer IP.
 func (s plainService) matchingDestination(c *Case, p trafficPath) netip.AddrPort {

@@ -3,6 +3,7 @@ package check
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +11,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/workspace"
+	"github.com/service-conformance/conformance/internal/contract"
+	"github.com/service-conformance/conformance/internal/environment"
 )
 
 func TestFeaturesOfRequests(t *testing.T) {
@@ -43,7 +47,8 @@ func networkClaiming(t *testing.T, declarations map[spec.Declarable]string, feat
 	harness.Active.Features = append([]string{}, features...)
 	node := candidate.Node{Name: "node-1", Addresses: []netip.Addr{netip.MustParseAddr("172.30.1.1")}}
 	return &Network{
-		ControlPlane: &ControlPlane{lease: leaseWithNodePorts{}}, plane: planeWithNodes{nodes: []candidate.Node{node}}, description: candidate.Description{Declarations: declarations},
+		ControlPlane:   &ControlPlane{workspace: &workspace.Workspace{Lease: leaseWithNodePorts{}}, description: candidate.Description{Declarations: declarations}},
+		plane:          planeWithNodes{nodes: []candidate.Node{node}},
 		usedClusterIPs: map[string]bool{"10.0.0.1": true}, sharedPods: map[candidate.PodName]bool{}, clientPods: map[candidate.PodName]bool{},
 	}
 }
@@ -84,8 +89,8 @@ func TestServicesAreExposedAsClaimed(t *testing.T) {
 func TestCasesWithinClaims(t *testing.T) {
 	backend, sender := candidate.PodName{Namespace: "ns", Name: "app-1"}, candidate.PodName{Namespace: "ns", Name: "client-1"}
 	pods := []candidate.Pod{
-		{PodName: backend, Ports: defaultPorts, Addresses: []netip.Addr{netip.MustParseAddr("10.244.1.1")}},
-		{PodName: sender, Ports: defaultPorts, Addresses: []netip.Addr{netip.MustParseAddr("10.244.1.2")}},
+		{PodName: backend, Ports: contract.DefaultPorts, Addresses: []netip.Addr{netip.MustParseAddr("10.244.1.1")}},
+		{PodName: sender, Ports: contract.DefaultPorts, Addresses: []netip.Addr{netip.MustParseAddr("10.244.1.2")}},
 	}
 	served := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
 	notServed := map[spec.Declarable]string{spec.HostAccess: "not-served", spec.Hairpin: "not-served"}
@@ -117,5 +122,20 @@ func TestCasesWithinClaims(t *testing.T) {
 		if got := n.unclaimedPrerequisite(&test.c); got != test.want {
 			t.Errorf("%s to %s/%s is beyond %q, want %q", test.c.From, test.c.To, test.c.Protocol, got, test.want)
 		}
+	}
+}
+
+func TestARefusedFeatureIsNotClaimed(t *testing.T) {
+	harness.Active.Admission = &environment.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
+	defer func() { harness.Active.Admission = nil }()
+	if isClaimed(spec.FeatureExternalIPs) || !isClaimed(spec.FeatureNodePort) {
+		t.Error("what is refused counts as claimed, or what is not does not")
+	}
+	d := Declaration{Requirements: []spec.ID{spec.ProxyExternalIPReachable}}
+	if _, why := harness.Active.Inapplicable(&candidate.Description{}, &d); !strings.Contains(why, "no external IPs here") {
+		t.Errorf("its checks: %q", why)
+	}
+	if _, why := harness.Active.Inapplicable(&candidate.Description{}, &Declaration{Requirements: []spec.ID{spec.ProxyClusterIPReachable}}); why != "" {
+		t.Errorf("others: %q", why)
 	}
 }

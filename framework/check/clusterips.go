@@ -84,7 +84,7 @@ func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.
 		if response.Accepted() {
 			break
 		}
-		if namespace, _, used := strings.Cut(cp.AddressOwners(ctx, cp.configuredCIDR(family))[addr], "/"); !used || cp.owns(namespace) {
+		if namespace, _, used := strings.Cut(cp.AddressOwners(ctx, cp.configuredCIDR(family))[addr], "/"); !used || cp.workspace.Owns(namespace) {
 			unexplained++
 		}
 	}
@@ -94,7 +94,7 @@ func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.
 // configuredCIDR returns the API server's configured Service CIDR of the family. Unlike CIDROf, it also works if the cluster has additional ServiceCIDRs.
 func (cp *ControlPlane) configuredCIDR(family corev1.IPFamily) netip.Prefix {
 	ginkgo.GinkgoHelper()
-	cidrs := cp.lease.ServiceCIDRs()
+	cidrs := cp.workspace.Lease.ServiceCIDRs()
 	i := slices.IndexFunc(cidrs, func(c netip.Prefix) bool { return c.Addr().Is4() == (family == corev1.IPv4Protocol) })
 	if i < 0 {
 		LeaveUnjudged("--service-cidr set to the cluster's Service CIDR", "the Service CIDR is unknown")

@@ -10,6 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/control"
+	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/contract"
 )
 
@@ -57,7 +59,7 @@ func (n *Network) verifyExternalRoute(ctx context.Context, unanswered []Case) {
 			continue
 		}
 		to := netip.AddrPortFrom(contract.Witness(c.To.Addr().Is6()), closedPort)
-		p := candidate.Probe{From: c.From, To: to, Protocol: corev1.ProtocolTCP, Count: 1, Timeout: 10 * time.Second, Repeats: udpRetransmissions}
+		p := candidate.Probe{From: c.From, To: to, Protocol: corev1.ProtocolTCP, Count: 1, Timeout: 10 * time.Second, Repeats: contract.UDPRetransmissions}
 		if !slices.Contains(probes, p) {
 			probes = append(probes, p)
 		}
@@ -68,7 +70,7 @@ func (n *Network) verifyExternalRoute(ctx context.Context, unanswered []Case) {
 	for i, o := range n.send(ctx, probes...) {
 		if o[0].Result != candidate.Refused {
 			Abort("positive control: the client (%s) cannot reach its node at %s, the node's address in the external IP network: %s",
-				probes[i].From, probes[i].To, describeOutcomes(o))
+				probes[i].From, probes[i].To, describe.Outcomes(o))
 		}
 	}
 }
@@ -79,7 +81,7 @@ func (n *Network) verifyClientConnectivity(ctx context.Context, cases []Case, ma
 	var probes []candidate.Probe
 	var pods []candidate.PodName // the pod that should answer each probe
 	add := func(from candidate.Client, pod candidate.Pod, like netip.Addr, protocol corev1.Protocol) {
-		p := candidate.Probe{From: from, To: controlAddress(pod, like), Protocol: protocol, Count: 1, Timeout: 10 * time.Second, Repeats: udpRetransmissions}
+		p := candidate.Probe{From: from, To: controlAddress(pod, like), Protocol: protocol, Count: 1, Timeout: 10 * time.Second, Repeats: contract.UDPRetransmissions}
 		negative := p
 		negative.To = netip.AddrPortFrom(p.To.Addr(), closedPort)
 		if !slices.Contains(probes, p) {
@@ -108,7 +110,7 @@ func (n *Network) verifyClientConnectivity(ctx context.Context, cases []Case, ma
 	outcomes := n.send(ctx, probes...)
 	for i := 0; i < len(probes); i += 2 {
 		if o := outcomes[i][0]; o.Result != candidate.Answered || o.Pod != pods[i] {
-			Abort("positive control: the client (%s) cannot reach pod %s directly at %s/%s: %s", probes[i].From, pods[i].Name, probes[i].To, probes[i].Protocol, describeOutcomes(outcomes[i]))
+			Abort("positive control: the client (%s) cannot reach pod %s directly at %s/%s: %s", probes[i].From, pods[i].Name, probes[i].To, probes[i].Protocol, describe.Outcomes(outcomes[i]))
 		}
 		if o := outcomes[i+1][0]; o.Result == candidate.Answered {
 			Abort("negative control: the client (%s) got a response from %s, where nothing is listening", probes[i].From, probes[i+1].To)
@@ -156,13 +158,13 @@ func (n *Network) verifyNoCatchAllResponder(ctx context.Context, cases []Case, o
 		switch {
 		case c.Want.Met(outcomes[i]):
 			continue
-		case !slices.ContainsFunc(outcomes[i], isFromUnexpectedResponder):
+		case !slices.ContainsFunc(outcomes[i], describe.IsFromUnexpectedResponder):
 			return // this case fails regardless of unexpected responders
 		// Skip this client: verifyUnroutedClients saw an unused port refuse its connection, so its network does not respond to everything.
 		case n.isUnroutedExternalClient(c.From):
 			continue
 		}
-		controls := []netip.Addr{unassignedAddress(&n.description, c.To.Addr())}
+		controls := []netip.Addr{control.UnassignedAddress(&n.description, c.To.Addr())}
 		if free := nextFreeAddress(c.To.Addr(), n.AddressesInUse(ctx, netip.PrefixFrom(c.To.Addr(), 0))); free.IsValid() {
 			controls = append(controls, free)
 		}
@@ -178,15 +180,10 @@ func (n *Network) verifyNoCatchAllResponder(ctx context.Context, cases []Case, o
 		return
 	}
 	for i, o := range n.send(ctx, probes...) {
-		if isFromUnexpectedResponder(o[0]) {
+		if describe.IsFromUnexpectedResponder(o[0]) {
 			Abort("negative control: the client (%s) got a response from the unassigned address %s; the upstream network responds on any address, so unexpected responses cannot be attributed to the proxy", probes[i].From, probes[i].To)
 		}
 	}
-}
-
-// isFromUnexpectedResponder reports whether something other than a test pod answered a request or accepted its connection.
-func isFromUnexpectedResponder(o candidate.Outcome) bool {
-	return o.Stranger || o.Result == candidate.Answered && o.Pod.Name == ""
 }
 
 const closedPort = 9

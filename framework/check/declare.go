@@ -100,12 +100,3 @@ func seeded(text string) *rand.Rand {
 	hash.Write([]byte(text))
 	return rand.New(rand.NewPCG(uint64(ginkgo.GinkgoRandomSeed()), hash.Sum64()))
 }
-
-func userAgent(name string) string {
-	version := harness.Active.Version
-	if version == "" {
-		version = "devel"
-	}
-	name, _, _ = strings.Cut(name, ":")
-	return "service-conformance/" + version + " (" + name + ")"
-}

@@ -1,98 +1,30 @@
 package check
 
 import (
-	"context"
-	"net/http"
-	gopath "path"
 	"slices"
-	"strings"
-	"sync"
-	"sync/atomic"
 
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/contract"
 )
-
-// exposure records what is needed to tell whether an outside event, such as an API server outage or a deleted namespace, disturbed a check.
-type exposure struct {
-	// mayHaveHitOutage is set after a transport error, a 403 or a 5xx, and after any watch, because a watch can break off after its 200 response.
-	mayHaveHitOutage  atomic.Bool
-	deletedNamespaces sync.Map // the namespaces that the check itself has deleted
-	writes            writeLog
-}
-
-type exposureTransport struct {
-	*exposure
-	next http.RoundTripper
-}
-
-func (t exposureTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	if dir, name := gopath.Split(request.URL.Path); request.Method == http.MethodDelete && strings.HasSuffix(dir, "/namespaces/") {
-		t.deletedNamespaces.Store(name, true)
-	}
-	response, err := t.next.RoundTrip(request)
-	if err != nil || response.StatusCode >= http.StatusInternalServerError || response.StatusCode == http.StatusForbidden || request.URL.Query().Has("watch") {
-		t.mayHaveHitOutage.Store(true)
-	}
-	t.writes.add(request, response, err)
-	return response, err
-}
-
-// disturbance describes any outside interference with the check, such as an API server outage or a deleted namespace, or returns "".
-func (cp *ControlPlane) disturbance(use contract.Use) string {
-	lease, ok := cp.lease.(contract.Disturbable)
-	if !ok || harness.Ended() {
-		return ""
-	}
-	ctx, end := harness.EndingWithRun(context.Background())
-	defer end()
-	evidence, _ := lease.Disturbance(ctx, use) // on an error, assume no interference, so the check's result stands
-	return evidence
-}
-
-// leaseUsage returns what to examine for outside interference: whether to look for an API server outage, and which namespaces should still exist.
-func (cp *ControlPlane) leaseUsage(failed bool) contract.Use {
-	use := contract.Use{Failed: failed, Outage: cp.exposure.mayHaveHitOutage.Load() || failed && cp.traffic}
-	cp.mu.Lock()
-	defer cp.mu.Unlock()
-	for _, name := range cp.spaces {
-		if _, own := cp.exposure.deletedNamespaces.Load(name); !own {
-			use.Namespaces = append(use.Namespaces, name)
-		}
-	}
-	return use
-}
 
 // noteDisturbance invalidates the result of a check that an outside event disturbed, whether it passed or not. Failures that
 // were confirmed before the disturbance still count. It runs before the namespaces are deleted.
 func (cp *ControlPlane) noteDisturbance() {
 	r := current
-	if summary := cp.others.DescribeOtherWriters(); summary != "" {
+	if summary := cp.workspace.Others.DescribeOtherWriters(); summary != "" {
 		Record("other writers", "%s", summary)
 	}
-	use := cp.leaseUsage(ginkgo.CurrentSpecReport().Failed())
+	use := cp.workspace.Usage(ginkgo.CurrentSpecReport().Failed())
 	use.LeftOut, use.Outage = r.unjudged, use.Outage || use.Failed && r.unknown != ""
-	r.disturbed = cp.disturbance(use)
-	if r.disturbed == "" && use.Failed && cp.others.StuckDeletionMessage.Load() != nil {
-		r.unknown = *cp.others.StuckDeletionMessage.Load()
+	r.disturbed = cp.workspace.Disturbance(use)
+	if r.disturbed == "" && use.Failed && cp.workspace.Others.StuckDeletionMessage.Load() != nil {
+		r.unknown = *cp.workspace.Others.StuckDeletionMessage.Load()
 	}
 	if (r.disturbed != "" || r.unknown != "" || use.Failed && r.wrongWrite != "") && !r.confirmed {
 		r.failures = append(r.failures, cp.duplicateFindings()...)
 	}
-}
-
-// isUndisturbed reports whether nothing has interfered with the check so far, so that a failure it has just observed is real.
-func (r *running) isUndisturbed() bool {
-	if r.cp == nil || harness.Ended() || r.cp.others.StuckDeletionMessage.Load() != nil {
-		return false
-	}
-	if l, ok := r.cp.lease.(contract.Living); ok && l.Alive(r.ctx) != nil {
-		return false
-	}
-	return r.cp.disturbance(r.cp.leaseUsage(true)) == ""
 }
 
 // noteGoroutineFailure records that a goroutine of the check has ended early. The first such failure counts even if other goroutines
@@ -130,4 +62,22 @@ func limitNodes(plane candidate.DataPlane) candidate.Description {
 		ginkgo.DeferCleanup(func() { harness.Active.Candidate = whole })
 	}
 	return harness.Active.Candidate.Describe()
+}
+
+func (r *running) isUndisturbed() bool { return r.cp != nil && r.cp.workspace.IsUndisturbed(r.ctx) }
+
+// noteOutage runs after the cleanup, because the cleanup's requests may be the first to notice an outage.
+func (cp *ControlPlane) noteOutage() { current.result.Outage = cp.workspace.Outage() }
+
+// clean removes what the check created. An interruption does not stop it.
+func (cp *ControlPlane) clean(ctx ginkgo.SpecContext) {
+	if cp.keep() {
+		return
+	}
+	err := cp.workspace.Clean(ctx, cp.serial.Load())
+	if err != nil && ginkgo.CurrentSpecReport().Failed() { // which this must not hide
+		Record("cleanup", "%v", err)
+		return
+	}
+	Must(err)
 }

@@ -98,7 +98,7 @@ func (cp *ControlPlane) duplicateFindings() (findings []Finding) {
 	for _, d := range cp.invariants.seenDuplicates() {
 		findings = append(findings, d.finding())
 	}
-	if len(findings) > 0 && cp.disturbance(contract.Use{Namespaces: cp.leaseUsage(false).Namespaces}) != "" {
+	if len(findings) > 0 && cp.workspace.Disturbance(contract.Use{Namespaces: cp.workspace.Usage(false).Namespaces}) != "" {
 		return nil // another client may have deleted the first Service, which would free its address
 	}
 	return firstFindingPerRequirement(findings)

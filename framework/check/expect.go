@@ -2,11 +2,8 @@ package check
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -227,56 +224,4 @@ func (n *Network) Diagnose(ctx context.Context, unmet ...netip.AddrPort) {
 			Record("diagnosis of "+to.String(), "%s", text)
 		}
 	}
-}
-
-// maxShownBodyLength is the longest HTTP response body that a failure message shows.
-const maxShownBodyLength = 200
-
-func describeHTTP(a *candidate.HTTPAnswer) string {
-	text := fmt.Sprintf("HTTP %d", a.Code)
-	if weight := http.Header(a.Header).Get("X-Load-Balancing-Endpoint-Weight"); weight != "" {
-		text += ", weight " + weight
-	}
-	if body := strings.Join(strings.Fields(a.Body), " "); body != "" && len(body) <= maxShownBodyLength {
-		text += ", " + body
-	}
-	return text
-}
-
-// describeOutcomes summarizes outcomes: "12× by a-1 on 8080, seen from 10.0.0.1, 3× dropped".
-func describeOutcomes(outcomes []candidate.Outcome) string {
-	count := map[string]int{}
-	var order []string
-	for _, o := range outcomes {
-		text := string(o.Result)
-		switch {
-		case o.HTTP != nil && o.Pod.Name == "":
-			text = describeHTTP(o.HTTP)
-		case isFromUnexpectedResponder(o) && o.Result == candidate.Answered:
-			text = "answered by an unexpected responder"
-		case isFromUnexpectedResponder(o):
-			text = "accepted by an unexpected responder, then " + text
-		case o.Mishap != "":
-			text = fmt.Sprintf("by %s, then %s", o.Pod.Name, o.Mishap)
-		case o.Result == candidate.Answered:
-			text = fmt.Sprintf("by %s on %d, seen from %s", o.Pod.Name, o.PodPort, o.Source.Addr())
-		}
-		count[text]++
-		if count[text] == 1 {
-			order = append(order, text)
-		}
-	}
-	slices.SortStableFunc(order, func(a, b string) int { return count[b] - count[a] })
-	var parts []string
-	for i, text := range order {
-		if i == 6 {
-			parts = append(parts, fmt.Sprintf("%d more outcomes", len(order)-i))
-			break
-		}
-		parts = append(parts, fmt.Sprintf("%d× %s", count[text], text))
-	}
-	if len(parts) == 0 {
-		return "nothing sent"
-	}
-	return strings.Join(parts, ", ")
 }

@@ -23,38 +23,12 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
-
-func TestDescribeSumsOutcomesUp(t *testing.T) {
-	refused, dropped := outcomeWith(candidate.Refused), outcomeWith(candidate.Dropped)
-	kinds := []candidate.Outcome{answerFrom("a"), answerFrom("b"), answerFrom("c"), answerFrom("d"), refused, dropped, outcomeWith(candidate.Reset), outcomeWith(candidate.Unreachable)}
-	for want, os := range map[string][]candidate.Outcome{
-		"nothing sent":                        nil,
-		"1× by a on 8080, seen from 10.0.0.1": {answerFrom("a")},
-		"3× dropped, 2× by a on 8080, seen from 10.0.0.1, 1× refused": {answerFrom("a"), dropped, refused, dropped, answerFrom("a"), dropped},
-		"2× HTTP 503, 1× dropped":                                     {httpOutcome(503), dropped, httpOutcome(503)},
-		`1× HTTP 200, weight 4, {"localEndpoints": 4}`: {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{
-			Code: 200, Header: http.Header{"X-Load-Balancing-Endpoint-Weight": {"4"}}, Body: "{\"localEndpoints\":\n 4}\n"}}},
-		"1× HTTP 404": {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: 404, Body: strings.Repeat("x", maxShownBodyLength+1)}}},
-		"1× by a on 8080, seen from 10.0.0.1, 1× by b on 8080, seen from 10.0.0.1, 1× by c on 8080, seen from 10.0.0.1, " +
-			"1× by d on 8080, seen from 10.0.0.1, 1× refused, 1× dropped, 2 more outcomes": kinds,
-	} {
-		if got := describeOutcomes(os); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
-		}
-	}
-	many := make([]candidate.Outcome, 10000)
-	for i := range many {
-		many[i] = kinds[i%len(kinds)]
-	}
-	if got := describeOutcomes(many); len(got) > 350 {
-		t.Errorf("10000 outcomes are described in %d bytes: %s", len(got), got)
-	}
-}
 
 func TestAPacketThatWasDroppedAtFirstIsToldFromAMachineThatStalls(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -624,7 +598,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		}
 		os := net.Expect(ctx, "the Service is created", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 7})
 		if len(os) != 1 || len(os[0]) != 7 || os[0][6].Pod.Name != "a" {
-			ginkgo.Fail("the outcomes are not those of the look that decided: " + describeOutcomes(os[0]))
+			ginkgo.Fail("the outcomes are not those of the look that decided: " + describe.Outcomes(os[0]))
 		}
 	}, wantResult{verdict: result.Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].What != "the Service is created" || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 7 {

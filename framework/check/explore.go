@@ -91,7 +91,7 @@ func (Exploration) StoredWrongly(services []string) (wrong bool) {
 func (e Exploration) Withholds(object runtime.Object) bool {
 	svc, isService := object.(*corev1.Service)
 	return e.cp.InUse() && hazard.Of(object, e.cp.PrimaryFamily()) != "" ||
-		e.cp.Guarded() && e.cp.safeNodePorts != nil && isService && len(hazard.DynamicNodePorts(svc)) > 0
+		e.cp.Guarded() && e.cp.description.SafeNodePorts != nil && isService && len(hazard.DynamicNodePorts(svc)) > 0
 }
 
 // UnlessWithheld calls step, and reports whether it ran to its end. A request that could harm other workloads ends only the step, and not

@@ -12,7 +12,9 @@ import (
 	"testing/synctest"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
 
+	"github.com/service-conformance/conformance/internal/check/workspace"
 	"github.com/service-conformance/conformance/internal/result/history"
 )
 
@@ -61,7 +63,9 @@ func (h *timeoutServer) RoundTrip(q *http.Request) (*http.Response, error) {
 }
 
 func networkWithServer(server http.RoundTripper) *Network {
-	cp := &ControlPlane{log: &history.Log{}, serial: &atomic.Int64{}, http: &http.Client{Transport: server}, base: "http://server", spaces: []string{"ns"}}
+	w := &workspace.Workspace{HTTP: &http.Client{Transport: server}, Config: &rest.Config{Host: "http://server"}}
+	w.Borrow("ns")
+	cp := &ControlPlane{workspace: w, log: &history.Log{}, serial: &atomic.Int64{}}
 	return &Network{ControlPlane: cp, usedClusterIPs: map[string]bool{}}
 }
 
@@ -143,4 +147,16 @@ func endsCheck(do func()) (ended bool) {
 	defer func() { ended = recover() != nil }()
 	do()
 	return false
+}
+
+// statusCodeTransport is a fake server. It gets each request as "METHOD path" and returns a status code, or 0 for no response.
+type statusCodeTransport func(request string) int
+
+func (f statusCodeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	code := f(r.Method + " " + r.URL.Path)
+	if code == 0 {
+		return nil, io.ErrUnexpectedEOF
+	}
+	body := io.NopCloser(strings.NewReader(`{"kind":"ServiceList","apiVersion":"v1"}`))
+	return &http.Response{StatusCode: code, Header: http.Header{"Content-Type": {"application/json"}}, Body: body, Request: r}, nil
 }

@@ -88,10 +88,10 @@ func (cp *ControlPlane) contextOfAPIFailure(h history.History, o *result.Outcome
 }
 
 func (cp *ControlPlane) rangeTexts() (serviceCIDRs []string, nodePorts string) {
-	for _, cidr := range cp.lease.ServiceCIDRs() {
+	for _, cidr := range cp.workspace.Lease.ServiceCIDRs() {
 		serviceCIDRs = append(serviceCIDRs, cidr.String())
 	}
-	if first, last := cp.lease.NodePorts(); first > 0 {
+	if first, last := cp.workspace.Lease.NodePorts(); first > 0 {
 		nodePorts = spec.PortRange{First: first, Last: last}.String()
 	}
 	return serviceCIDRs, nodePorts
@@ -122,7 +122,7 @@ func (r *running) withCluster(t *transcript.Transcript) *transcript.Transcript {
 		return t
 	}
 	cp, d := r.cp, r.declared
-	t.Namespaces, t.Disruptive = cp.spaces, d.Disruptive != ""
+	t.Namespaces, t.Disruptive = cp.workspace.Namespaces(), d.Disruptive != ""
 	t.Versions = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(d.Versions))), func(v string) bool { return v == "" })
 	t.ServiceCIDRs, t.NodePorts = cp.rangeTexts()
 	switch {

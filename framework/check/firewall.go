@@ -80,7 +80,7 @@ func (n *Network) udpNodePortKey(p *candidate.Probe) candidate.Probe {
 // controlProbesPerPath returns probes that bypass Services, for each network path that c relies on. A path is open unless all its probes time out.
 func (n *Network) controlProbesPerPath(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
 	ginkgo.GinkgoHelper()
-	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: udpRetransmissions}
+	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: contract.UDPRetransmissions}
 	if node := n.sharedNodeWithAddress(c.To.Addr()); node != "" && n.isNodePort(c) && !c.From.Balanced {
 		_, last := n.NodePorts()
 		controls := contract.NodePortControls(c.From, c.To.Addr(), last, direct.Timeout)

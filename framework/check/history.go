@@ -29,7 +29,7 @@ func (cp *ControlPlane) CommandOf(method, path, contentType string, body []byte,
 // recording returns a transport that adds the check's requests to its history, and verifies their responses.
 func (cp *ControlPlane) recording(next http.RoundTripper) http.RoundTripper {
 	prefix := ""
-	if base, err := url.Parse(cp.base); err == nil {
+	if base, err := url.Parse(cp.workspace.Config.Host); err == nil {
 		prefix = strings.TrimSuffix(base.EscapedPath(), "/")
 	}
 	return recordingTransport{cp, prefix, next}

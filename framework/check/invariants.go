@@ -53,7 +53,7 @@ type trackedService struct {
 func newInvariants(cp *ControlPlane, what *candidate.Description) *invariants {
 	m := &invariants{cp: cp, services: map[types.NamespacedName]*trackedService{}}
 	m.holders = map[writes.Value]valueHolder{}
-	for _, cidr := range cp.lease.ServiceCIDRs() {
+	for _, cidr := range cp.workspace.Lease.ServiceCIDRs() {
 		m.cluster.Families = append(m.cluster.Families, writes.FamilyOf(cidr.Addr().String()))
 	}
 	m.cluster.PolicyOfExternalIPs = harness.HasVersion(what, ">=1.29")

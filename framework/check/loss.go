@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // retryLostRequests resends, with a longer timeout, the cases that failed only because a few requests timed out. A lost packet or a stalled backend
@@ -52,7 +53,7 @@ func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outco
 	for _, i := range indexes {
 		c := &cases[i]
 		p := c.probe()
-		p.Timeout, p.Repeats = LossTimeout, udpRetransmissions
+		p.Timeout, p.Repeats = LossTimeout, contract.UDPRetransmissions
 		if c.Want.connectionRefused {
 			p.Repeats = int(LossTimeout/time.Second) - 1
 		}
@@ -146,10 +147,9 @@ func allFailuresMayBeRateLimited(cases []Case, outcomes [][]candidate.Outcome) b
 	return true
 }
 
-// A case is retried if at most one in requestsPerToleratedLoss requests was lost. udpRetransmissions is how many times a datagram is
-// resent before it counts as lost. retryBatchSize is how many requests of a retry are sent sequentially.
+// A case is retried if at most one in requestsPerToleratedLoss requests was lost.
+// retryBatchSize is how many requests of a retry are sent sequentially.
 const (
 	requestsPerToleratedLoss = 12
-	udpRetransmissions       = 4
 	retryBatchSize           = 4
 )

@@ -30,7 +30,7 @@ func TestARejectionIsRetriedIfTheClientGotNoICMPErrorAtAll(t *testing.T) {
 		}{
 			{candidate.Dropped, candidate.Refused, true}, {candidate.Dropped, candidate.Dropped, false}, {candidate.Answered, candidate.Refused, false},
 		} {
-			n := &Network{plane: fixedResultDataPlane{result: c.retry}}
+			n := &Network{ControlPlane: &ControlPlane{}, plane: fixedResultDataPlane{result: c.retry}}
 			if got := allCasesMet(cases, n.retryLostRequests(t.Context(), within, cases, [][]candidate.Outcome{{{Result: c.first}}})); got != c.met {
 				t.Errorf("within %s, %s and then %s: met is %t", within, c.first, c.retry, got)
 			}
@@ -49,7 +49,7 @@ func TestAShortCaseThatTimedOutIsRetriedOnlyAmongMany(t *testing.T) {
 	} {
 		cases, outcomes := slices.Repeat([]Case{{Want: want}}, c.cases), slices.Repeat([][]candidate.Outcome{{{Result: candidate.Answered}}}, c.cases)
 		outcomes[0] = []candidate.Outcome{{Result: candidate.Dropped}, {Result: candidate.Dropped}}
-		n := &Network{plane: fixedResultDataPlane{result: c.retry}}
+		n := &Network{ControlPlane: &ControlPlane{}, plane: fixedResultDataPlane{result: c.retry}}
 		if got := allCasesMet(cases, n.retryLostRequests(t.Context(), time.Minute, cases, outcomes)); got != c.met {
 			t.Errorf("%+v: met is %t", c, got)
 		}

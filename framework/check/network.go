@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/progress"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/history"
@@ -33,7 +34,6 @@ type Network struct {
 	partlyServedPaths     sync.Map // the optional trafficPaths that work for a plain Service, but did not answer in this check
 	triedOptionalPaths    sync.Map // the optional trafficPaths (see optionalPaths) that have already been tested
 	plane                 candidate.DataPlane
-	description           candidate.Description
 	virtual               bool         // the implementation is simulated, and runs on a virtual clock
 	virtualElapsed        atomic.Int64 // the time that has passed on the virtual clock
 	timeoutFactor         int
@@ -59,15 +59,11 @@ type Network struct {
 }
 
 // BackendPort is the default port of backends.
-const BackendPort = 8080
+const BackendPort = contract.BackendPort
 
-var defaultPorts = []candidate.PodPort{
-	{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: BackendPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: BackendPort},
-}
-
-func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Description) *Network {
+func newNetwork(cp *ControlPlane, plane candidate.DataPlane) *Network {
 	return &Network{
-		ControlPlane: cp, plane: plane, description: what, virtual: what.Simulated(), timeoutFactor: max(1, what.Patience),
+		ControlPlane: cp, plane: plane, virtual: cp.description.Simulated(), timeoutFactor: max(1, cp.description.Patience),
 		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), sharedPods: map[candidate.PodName]bool{}, usedClusterIPs: map[string]bool{}, unassignedAddressErrors: map[clientAndIPFamily]string{}, controlTargetPods: map[string]candidate.Pod{},
 		clientPods: map[candidate.PodName]bool{}, pooledPods: map[candidate.PodName]bool{}, terminatingPods: map[candidate.PodName]bool{},
 	}
@@ -109,7 +105,7 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 
 // Declared returns the value, such as "drop", of a behavior d that Kubernetes leaves open, or "" if the implementation declares
 // none. A value that a claimed profile requires overrides the declared value. Hairpin and HostAccess select the clients of most
-// checks, so they always have a value: by default what is documented, and what FindUnserved has observed.
+// checks, so they always have a value: by default what is documented, and what the run has observed before the checks.
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
 	declared := n.description.Declarations[d]
@@ -175,7 +171,7 @@ func (n *Network) Start(ctx context.Context, pod candidate.Pod) candidate.Pod {
 		pod.Name, pod.AnyName = n.Name("pod"), true
 	}
 	if pod.Ports == nil {
-		pod.Ports = defaultPorts
+		pod.Ports = contract.DefaultPorts
 	}
 	pod.AnyName = pod.AnyName && pod.Reusable()
 	started, err := n.plane.StartPod(ctx, pod)
@@ -223,7 +219,7 @@ func (n *Network) isSharedNode(node string) bool {
 
 func (n *Network) borrowSharedPod(ctx context.Context, node string) candidate.Pod {
 	ginkgo.GinkgoHelper()
-	lent, err := n.plane.LendPod(ctx, node, defaultPorts)
+	lent, err := n.plane.LendPod(ctx, node, contract.DefaultPorts)
 	endCheckOnError(err, "get a shared pod on %s", node)
 	n.notePod(transcript.Start, lent)
 	n.mu.Lock()

@@ -9,29 +9,12 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/control"
+	"github.com/service-conformance/conformance/internal/contract"
 )
 
 // unreachableFromRouter replaces the result Unreachable if an unassigned address gives the same error, so the error is not from the proxy.
 const unreachableFromRouter candidate.Result = "unreachable, like any unassigned address"
-
-// unassignedIPv4 and unassignedIPv6 are addresses for documentation (RFC 5737, RFC 3849), which no host has.
-var (
-	unassignedIPv4 = netip.MustParseAddr("203.0.113.113")
-	unassignedIPv6 = netip.MustParseAddr("2001:db8:dead::113")
-)
-
-// unassignedAddress returns an unused address in the IP family of the given address. It prefers the cluster's networks, so that probes do not leave them.
-func unassignedAddress(what *candidate.Description, like netip.Addr) netip.Addr {
-	for _, a := range what.Nobody {
-		if a.Is6() == like.Is6() {
-			return a
-		}
-	}
-	if like.Is6() {
-		return unassignedIPv6
-	}
-	return unassignedIPv4
-}
 
 const freeAddressSearchLimit = 64
 
@@ -98,8 +81,8 @@ func (n *Network) icmpErrorForUnassignedAddress(ctx context.Context, c *Case) st
 	n.mu.Unlock()
 	if !known {
 		p := c.probe()
-		p.To, p.Count, p.SourcePort, p.Connection, p.Path = netip.AddrPortFrom(unassignedAddress(&n.description, c.To.Addr()), c.To.Port()), 1, 0, "", ""
-		p.Timeout, p.Repeats = icmpErrorTimeout, udpRetransmissions
+		p.To, p.Count, p.SourcePort, p.Connection, p.Path = netip.AddrPortFrom(control.UnassignedAddress(&n.description, c.To.Addr()), c.To.Port()), 1, 0, "", ""
+		p.Timeout, p.Repeats = icmpErrorTimeout, contract.UDPRetransmissions
 		icmpError = noICMPError
 		if o := n.send(ctx, p)[0][0]; o.Result == candidate.Unreachable {
 			icmpError = unreachableErrorText(&o)

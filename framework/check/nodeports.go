@@ -24,7 +24,7 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	ginkgo.GinkgoHelper()
 	own := cp.workerNodePorts()
 	// If only some node ports are safe on this cluster, use those. Checks then get no dynamic node ports, so the ports need not be in the static band.
-	if safe := cp.safeNodePorts; safe != nil && len(cp.workerPortsIn(*safe)) >= n {
+	if safe := cp.description.SafeNodePorts; safe != nil && len(cp.workerPortsIn(*safe)) >= n {
 		own = cp.workerPortsIn(*safe)
 	}
 	var held map[int32]bool
@@ -54,7 +54,7 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	tried = slices.DeleteFunc(tried, func(p int32) bool { return used[p] })
 	if len(free) == 0 && len(tried) > 0 {
 		abortIfLeaked(tried, refusal)
-		if cp.traffic { // its requirements are not about the API server
+		if cp.declared.Traffic { // its requirements are not about the API server
 			mustBeAccepted(refusal)
 		}
 		As("requests for free node ports in the lower band").Expected("at least one to be accepted").Got(refusal).
@@ -206,7 +206,7 @@ func shardErrorSuffix() string {
 // NodePortsInUse returns the node ports and health check node ports of all Services in all namespaces.
 func (cp *ControlPlane) NodePortsInUse(ctx context.Context) map[int32]bool {
 	ginkgo.GinkgoHelper()
-	list, err := cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	list, err := cp.workspace.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	Must(err)
 	used := map[int32]bool{}
 	for _, s := range list.Items {

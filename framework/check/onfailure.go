@@ -14,7 +14,7 @@ func (cp *ControlPlane) callOnFailure(ctx context.Context) {
 		return
 	}
 	current.onFailure.Do(func() {
-		Record("on failure", "%s", harness.Active.OnFailure(ctx, current.result.Check, cp.Namespace(), cp.lease.Access()))
+		Record("on failure", "%s", harness.Active.OnFailure(ctx, current.result.Check, cp.Namespace(), cp.workspace.Lease.Access()))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/environment"
@@ -283,7 +284,7 @@ func (n *Network) verifyUnroutedClients(ctx context.Context, cases []Case) {
 		_, last := n.NodePorts()
 		outcomes := slices.Concat(n.send(ctx, contract.NodePortControls(from, to, last, 10*candidate.DefaultProbeTimeout)...)...)
 		if !slices.ContainsFunc(outcomes, isRefused) {
-			Abort("positive control: the external client cannot reach unused node ports of %s: %s", to, describeOutcomes(outcomes))
+			Abort("positive control: the external client cannot reach unused node ports of %s: %s", to, describe.Outcomes(outcomes))
 		}
 	}
 }

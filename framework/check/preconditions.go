@@ -48,7 +48,7 @@ func (cp *ControlPlane) endIfUnassigned() {
 	ginkgo.GinkgoHelper()
 	for _, v := range cp.Violations() {
 		unassigned := v.Kind == bug.Missing && slices.Contains(assignedFields, recap.FieldName(v.Field))
-		if unassigned && !cp.traffic && spec.Default().Get(v.Breaks[0]).Level == spec.Must {
+		if unassigned && !cp.declared.Traffic && spec.Default().Get(v.Breaks[0]).Level == spec.Must {
 			cp.endAt(v)
 		}
 	}

@@ -33,7 +33,7 @@ func WithoutDelay(ctx context.Context) context.Context {
 func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFamily, n int, test func(ctx context.Context, requests []string)) {
 	ginkgo.GinkgoHelper()
 	var static []string
-	if len(cp.lease.ServiceCIDRs()) > 0 {
+	if len(cp.workspace.Lease.ServiceCIDRs()) > 0 {
 		for _, ip := range cp.FreeClusterIPs(ctx, family, n/3) {
 			if bands := BandsOf(cp.configuredCIDR(family)); bands.InStatic(ip) {
 				static = append(static, ip.String())
@@ -47,9 +47,9 @@ func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFami
 // AwaitNextSecond waits until the second in which a Service was created has passed, so that the next write is not delayed (see WithoutDelay).
 func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service) {
 	if !cp.Simulated() {
-		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.base+cp.Path(svc.Name), nil)
+		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.workspace.Config.Host+cp.Path(svc.Name), nil)
 		Must(err)
-		cp.invariants.apiServerClock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, cp.http.Do)
+		cp.invariants.apiServerClock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, cp.workspace.HTTP.Do)
 	}
 }
 

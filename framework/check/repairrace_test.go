@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/workspace"
 	"github.com/service-conformance/conformance/internal/result/history"
 )
 
@@ -56,7 +57,7 @@ func TestOnlyWritesThatRaceTheRepairLoopAreDelayed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cp := &ControlPlane{log: &history.Log{}}
+				cp := &ControlPlane{log: &history.Log{}, workspace: &workspace.Workspace{Config: &rest.Config{}}}
 				cp.invariants = &invariants{cp: cp, services: map[types.NamespacedName]*trackedService{}}
 				cp.invariants.cluster.Families = []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 				for _, svc := range []*corev1.Service{Service("alias", ExternalName("example.org")), Service("plain", WithClusterIPs("10.96.0.20"))} {
@@ -101,7 +102,7 @@ func TestRaceRepairLoopTriesTheLowerBandAndThenDynamicAllocation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cp := &ControlPlane{lease: leaseWithCIDR{}, client: client, http: &http.Client{Transport: empty}, base: "http://server", random: seeded("race")}
+	cp := &ControlPlane{workspace: &workspace.Workspace{Lease: leaseWithCIDR{}, Client: client}, random: seeded("race")}
 	var calls [][]string
 	cp.RaceRepairLoop(t.Context(), corev1.IPv4Protocol, 50, func(ctx context.Context, requests []string) {
 		calls = append(calls, requests)

@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -223,12 +222,12 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 		}
 		// A client without that right learns nothing of the candidate. A refusal of the object itself has causes.
 		if a.Code == http.StatusForbidden && !transport.NoResponse(a.Code, a.message()) && (a.Status == nil || a.Status.Details == nil || len(a.Status.Details.Causes) == 0) {
-			if !refusedByAdmission(a) {
+			if !transport.RefusedByPlugin(a.Code, a.Status) {
 				Abort("%s (fixtures/rbac.yaml lists the required RBAC permissions)", a)
 			}
 			Abort("%s (rejected by an admission plugin of this API server)", a)
 		}
-		if refusedByPolicy(a) {
+		if transport.RefusedByPolicy(a.message()) {
 			Abort("%s (rejected by an admission policy of this cluster, not by API validation)", a)
 		}
 		if transport.AnswersOfBackend(path) {
@@ -265,29 +264,18 @@ func (w withoutResponse) Status() metav1.Status {
 	return metav1.Status{Code: int32(w.Code), Message: w.message()}
 }
 
-// refusedByPolicy reports whether an admission webhook or a ValidatingAdmissionPolicy refused a request, or a webhook was not there to be asked. Their codes are
-// those of other refusals; the texts are kube-apiserver's own.
-func refusedByPolicy(a Response) bool {
-	for _, text := range []string{`admission webhook "`, `failed calling webhook "`, "ValidatingAdmissionPolicy '"} {
-		if strings.Contains(a.message(), text) {
-			return true
-		}
-	}
-	return false
-}
-
 func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType string, body []byte, options []RequestOption) (Response, error) {
 	target := targetOf(path, options)
-	request, err := http.NewRequestWithContext(ctx, method, cp.base+target, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, cp.workspace.Config.Host+target, bytes.NewReader(body))
 	if err != nil {
 		return Response{}, err
 	}
 	request.Header.Set("Accept", "application/json")
-	request.Header.Set("User-Agent", cp.agent)
+	request.Header.Set("User-Agent", cp.workspace.Config.UserAgent)
 	if contentType != "" {
 		request.Header.Set("Content-Type", contentType)
 	}
-	response, err := cp.http.Do(request)
+	response, err := cp.workspace.HTTP.Do(request)
 	blocked, _ := errors.AsType[*hazard.BlockedError](err)
 	if blocked != nil && current != nil && current.inSkippableStep.Load() {
 		panic(withheldStep{})

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/internal/check/workspace"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -30,7 +31,7 @@ func (cp *ControlPlane) NeedAddresses(ctx context.Context, n int) {
 	owners, usable := cp.AddressOwners(ctx, cp.CIDR()), BandsOf(cp.CIDR()).Usable
 	fits := func(want int) bool { return usable.Cmp(big.NewInt(int64(len(owners)+want))) >= 0 }
 	crowded := !fits(headroomFactor * n)
-	maps.DeleteFunc(owners, func(_ netip.Addr, owner string) bool { return strings.HasPrefix(owner, namespacePrefix) })
+	maps.DeleteFunc(owners, func(_ netip.Addr, owner string) bool { return strings.HasPrefix(owner, workspace.NamespacePrefix) })
 	switch {
 	case !fits(headroomFactor * n):
 		LeaveUnjudged(result.ByFreeRange, "Service CIDR %s has %d free addresses, but the check needs %d at once", cp.CIDR(), usable.Int64()-int64(len(owners)), n)
@@ -61,7 +62,7 @@ func (cp *ControlPlane) AddressesInUse(ctx context.Context, cidr netip.Prefix) m
 // AddressOwners returns the "namespace/name" of the Service that has each cluster IP within cidr.
 func (cp *ControlPlane) AddressOwners(ctx context.Context, cidr netip.Prefix) map[netip.Addr]string {
 	ginkgo.GinkgoHelper()
-	list, err := cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	list, err := cp.workspace.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	Must(err)
 	owners := map[netip.Addr]string{}
 	for i := range list.Items {
@@ -93,7 +94,7 @@ func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.serviceCount++
-		if cp.usersCluster && b.serviceCount > perNamespace {
+		if cp.description.Preexisting && b.serviceCount > perNamespace {
 			b.name, b.serviceCount = cp.NewNamespace(ctx), 1
 			b.added = append(b.added, b.name)
 		}

@@ -20,6 +20,8 @@ import (
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/host"
 	"github.com/service-conformance/conformance/internal/check/progress"
+	"github.com/service-conformance/conformance/internal/check/transport"
+	"github.com/service-conformance/conformance/internal/check/workspace"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/recap"
@@ -131,17 +133,17 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	if err == nil {
 		current.cp = cp
 		ginkgo.DeferCleanup(cp.noteOutage)
-		ginkgo.DeferCleanup(cp.clean, ginkgo.NodeTimeout(cleanTimeout))
+		ginkgo.DeferCleanup(cp.clean, ginkgo.NodeTimeout(workspace.CleanTimeout))
 		ginkgo.DeferCleanup(cp.noteFailure)
 		ginkgo.DeferCleanup(cp.noteDisturbance)
 		if lender, ok := lease.(contract.NamespaceLender); ok && lender.LentNamespace() != "" {
-			cp.live(lender.LentNamespace())
+			cp.workspace.Borrow(lender.LentNamespace())
 		} else {
-			_, err = cp.namespace(ctx)
+			_, err = cp.workspace.CreateNamespace(ctx)
 		}
 	}
 	if err == nil && d.Exclusive {
-		err = cp.removeStrays(ctx)
+		err = cp.workspace.RemoveStrays(ctx, Record)
 	}
 	if err != nil {
 		Must(fmt.Errorf("control plane at %s: %w", lease.Access().URL, err))
@@ -151,7 +153,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	note(func(l *ledger) { l.pastSetUp = false }) // preparing the control plane is no change of the check
 	defer noteCases()                             // for a failure without cases, such as that of ginkgo.Fail, before the cleanup deletes anything
 	if d.Traffic {
-		net := newNetwork(cp, plane, what)
+		net := newNetwork(cp, plane)
 		net.ownNodes = d.OwnNodes()
 		r, shortage := current, host.Meter()
 		defer func() { r.shortage = cmp.Or(r.shortage, shortage(r.proxiesKeptUp())) }()
@@ -193,9 +195,6 @@ func acquire(ctx context.Context, d *Declaration, request candidate.Request) (ca
 	return cp, nil, err
 }
 
-// cleanTimeout bounds the removal of what a check created. A check may fill a /20, and a slow server deletes five Services a second.
-const cleanTimeout = 15 * time.Minute
-
 // Abort ends the check with the verdict unknown: the environment or the prober failed, nothing is said about the candidate.
 func Abort(format string, args ...any) {
 	ginkgo.GinkgoHelper()
@@ -221,7 +220,7 @@ func Must(err error) {
 	if candidate.IsUnavailable(err) {
 		cannot(err)
 	}
-	if Transient(err) {
+	if transport.Transient(err) {
 		note(func(*ledger) { current.transient = true })
 	}
 	if contract.IsSetupError(err) {

@@ -3,14 +3,12 @@ package check
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
@@ -36,35 +34,16 @@ func toleratesLongestNames(what *candidate.Description) bool {
 	return !harness.InUse(what) && (what.ProxyMode != "nftables" || harness.HasVersion(proxy, ">=1.37"))
 }
 
-// guard returns a transport that blocks requests that could harm other workloads. The first blocked request ends the check as not tested.
-func (cp *ControlPlane) guard(next http.RoundTripper, disposable bool) http.RoundTripper {
-	r := current
-	var nodePorts *hazard.NodePorts
-	if cp.safeNodePorts != nil {
-		first, last := cp.NodePorts()
-		nodePorts = &hazard.NodePorts{Range: spec.PortRange{First: first, Last: last}, Safe: *cp.safeNodePorts}
-	}
-	return &hazard.Guard{
-		Next: next, NodePorts: nodePorts, Primary: cp.PrimaryFamily(), DryRun: isClaimed(spec.FeatureDryRun),
-		Owns: cp.owns, Disposable: disposable,
-		Blocked: func(reason string) {
-			if r != nil && !r.inSkippableStep.Load() && r.withheld.CompareAndSwap(nil, &reason) && r.stop != nil {
-				r.stop()
-			}
-		},
-	}
-}
-
 // withSafeNodePorts returns svc with explicit node ports, on clusters where a dynamically allocated one could shadow a port in use on a node.
 func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	if cp.safeNodePorts == nil || len(hazard.DynamicNodePorts(svc)) == 0 {
+	if cp.description.SafeNodePorts == nil || len(hazard.DynamicNodePorts(svc)) == 0 {
 		return svc
 	}
 	svc, used := svc.DeepCopy(), cp.NodePortsInUse(ctx)
-	free := slices.DeleteFunc(cp.workerPortsIn(*cp.safeNodePorts), func(port int32) bool { return used[port] })
+	free := slices.DeleteFunc(cp.workerPortsIn(*cp.description.SafeNodePorts), func(port int32) bool { return used[port] })
 	for i, field := range hazard.DynamicNodePorts(svc) {
-		if i < len(free) { // if no safe port is left, the field stays unset and cp.guard blocks the request
+		if i < len(free) { // if no safe port is left, the field stays unset and the request is blocked
 			*field = free[i]
 		}
 	}
@@ -76,8 +55,9 @@ func RunLabels() map[string]string {
 	return map[string]string{testobjects.RunLabel: harness.Active.RunID}
 }
 
-func (cp *ControlPlane) owns(namespace string) bool {
-	cp.mu.Lock()
-	defer cp.mu.Unlock()
-	return slices.Contains(cp.spaces, namespace)
+// withhold ends the check as not tested, because a request was blocked for the given reason.
+func (r *running) withhold(reason string) {
+	if !r.inSkippableStep.Load() && r.withheld.CompareAndSwap(nil, &reason) {
+		r.stop()
+	}
 }

@@ -35,7 +35,7 @@ func ServiceCIDR(name string, cidrs ...string) []byte {
 
 // ServiceCIDRPool returns the address ranges in which the check may add ServiceCIDRs. A dedicated API server gets an empty pool, which allows all.
 func (cp *ControlPlane) ServiceCIDRPool() environment.ServiceCIDRPool {
-	if what := harness.Active.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.lease.ServiceCIDRs()).String(), "") {
+	if what := harness.Active.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.workspace.Lease.ServiceCIDRs()).String(), "") {
 		return what.ServiceCIDRPool
 	}
 	return environment.ServiceCIDRPool{}

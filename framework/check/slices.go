@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Endpoint returns a ready and serving EndpointSlice endpoint for a pod.
@@ -27,25 +28,9 @@ func Endpoint(pod candidate.Pod, family corev1.IPFamily) discoveryv1.Endpoint {
 // Slice builds, but does not create, an EndpointSlice for svc that lists the pods as ready endpoints in the primary IP family.
 // Each port has the name and protocol of a Service port, and its numeric targetPort.
 func (n *Network) Slice(svc *corev1.Service, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
-	return newEndpointSlice(n.Name(svc.Name), svc, n.PrimaryFamily(), pods...)
-}
-
-func newEndpointSlice(name string, svc *corev1.Service, family corev1.IPFamily, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
-	s := &discoveryv1.EndpointSlice{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: name, Namespace: svc.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: svc.Name},
-		},
-		AddressType: discoveryv1.AddressType(family),
-	}
-	for _, p := range svc.Spec.Ports {
-		number := p.TargetPort.IntVal
-		if number == 0 {
-			number = p.Port
-		}
-		s.Ports = append(s.Ports, discoveryv1.EndpointPort{Name: &p.Name, Protocol: &p.Protocol, Port: &number})
-	}
+	s := testobjects.EndpointSlice(n.Name(svc.Name), svc, n.PrimaryFamily())
 	for _, pod := range pods {
-		s.Endpoints = append(s.Endpoints, Endpoint(pod, family))
+		s.Endpoints = append(s.Endpoints, Endpoint(pod, n.PrimaryFamily()))
 	}
 	return s
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/describe"
 )
 
 func TestConnectionsToASlowBackendAreRetriedHoweverMany(t *testing.T) {
@@ -55,12 +56,12 @@ func TestTheLastPollWaitsForABackendThatAcceptedTheConnection(t *testing.T) {
 	for delay, met := range map[time.Duration]bool{3 * time.Second: true, time.Hour: false} {
 		c := Case{Want: AnsweredBy(candidate.Pod{PodName: answerFrom("app").Pod})}
 		p := &casePoller{
-			Network: &Network{plane: slowBackend{delay: delay}}, cases: []Case{c}, probes: []candidate.Probe{c.probe()}, timeLimit: time.Minute,
+			Network: &Network{ControlPlane: &ControlPlane{}, plane: slowBackend{delay: delay}}, cases: []Case{c}, probes: []candidate.Probe{c.probe()}, timeLimit: time.Minute,
 			precheckTimeout: firstPrecheckTimeout, mayPassByChance: []bool{false}, histories: []caseHistory{{}},
 			timedOutPrechecks: map[int][]candidate.Outcome{0: {{Result: candidate.Dropped, Stranger: true}}},
 		}
 		if got := p.poll(t.Context(), true); got != met {
-			t.Errorf("with a delay of %s, met is %t: %s", delay, got, describeOutcomes(p.outcomes[0]))
+			t.Errorf("with a delay of %s, met is %t: %s", delay, got, describe.Outcomes(p.outcomes[0]))
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -99,8 +100,8 @@ func (n *Network) tallyOutcomes(want *Want, outcomes []candidate.Outcome) (all [
 				t.Source = n.addressTextWithNodeName(o.Source.Addr().Unmap())
 			}
 		case o.HTTP != nil:
-			t.Result = describeHTTP(o.HTTP)
-		case isFromUnexpectedResponder(o):
+			t.Result = describe.HTTP(o.HTTP)
+		case describe.IsFromUnexpectedResponder(o):
 			t.Result = "accepted by something that is no backend"
 		}
 		k := slices.IndexFunc(all, func(other verdict.Tally) bool { other.Count = 0; return other == t })
@@ -166,7 +167,7 @@ func describeFailedCases(step string, within time.Duration, relapses int, cases 
 	var failed []string
 	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
 		c := &cases[i]
-		failed = append(failed, fmt.Sprintf("%s to %s/%s%s: expected %s, observed %s", clientText(c.From), c.To, c.probe().Protocol, c.Path, c.Want.Text, describeOutcomes(outcomes[i])))
+		failed = append(failed, fmt.Sprintf("%s to %s/%s%s: expected %s, observed %s", clientText(c.From), c.To, c.probe().Protocol, c.Path, c.Want.Text, describe.Outcomes(outcomes[i])))
 	}
 	return failureMessage(step, within, relapses, failed)
 }

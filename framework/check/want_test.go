@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/describe"
 )
 
 func podNamed(name string) candidate.Pod {
@@ -132,13 +133,13 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 			}
 			for _, os := range w.met {
 				if !w.want.Met(os) {
-					t.Errorf("unmet by %s", describeOutcomes(os))
+					t.Errorf("unmet by %s", describe.Outcomes(os))
 				}
 			}
 			// No expectation may be met by zero requests.
 			for _, os := range append(w.unmet, outcomes{}) {
 				if w.want.Met(os) {
-					t.Errorf("met by %s", describeOutcomes(os))
+					t.Errorf("met by %s", describe.Outcomes(os))
 				}
 			}
 			// If a client without connectivity meets the expectation, it must be marked Silent, so that control requests are sent.
@@ -213,7 +214,7 @@ func TestEvenlyAcceptsAFairDraw(t *testing.T) {
 		r := rand.New(rand.NewPCG(uint64(n), 1))
 		for range samplesPerTest {
 			if os := drawAnswers(r, w.Shots, pods, equalWeight); !w.Met(os) {
-				t.Fatalf("%d pods, %d shots: unmet by %s", n, w.Shots, describeOutcomes(os))
+				t.Fatalf("%d pods, %d shots: unmet by %s", n, w.Shots, describe.Outcomes(os))
 			}
 		}
 	}
@@ -287,11 +288,11 @@ func TestSecondLookIsSound(t *testing.T) {
 			}
 			for range 1000 {
 				if os := drawAnswers(r, maxRecheckRequests, w.right, equalWeight); !still.Met(os) {
-					t.Fatalf("few shots make a false alarm: %s", describeOutcomes(os))
+					t.Fatalf("few shots make a false alarm: %s", describe.Outcomes(os))
 				}
 			}
 			if still.Met(w.wrong) {
-				t.Errorf("the second look is met by %s", describeOutcomes(w.wrong))
+				t.Errorf("the second look is met by %s", describe.Outcomes(w.wrong))
 			}
 		})
 	}
@@ -343,7 +344,7 @@ func TestEquallyRefusesTheRestForTheLast(t *testing.T) {
 			refused++
 		}
 		if os := drawAnswers(r, w.Shots, pods, func(int) float64 { return 1.0 / 3 }); !w.Met(os) {
-			t.Fatalf("equal shares are refused: %s", describeOutcomes(os))
+			t.Fatalf("equal shares are refused: %s", describe.Outcomes(os))
 		}
 	}
 	if refused*1000 < samplesPerTest*999 {

@@ -37,7 +37,7 @@ func noteWrongWrite(service, format string, args ...any) {
 
 // noteWrongProxyInput compares the other inputs of a proxy, about which package writes reports no violation. The parameter old is nil if it is unknown.
 func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created bool) {
-	if !x.cp.traffic {
+	if !x.cp.declared.Traffic {
 		return
 	}
 	for _, d := range x.seenDuplicates() {

@@ -6,16 +6,16 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/run/probe"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // admissionFindings reports what admission control does to Services, and which claimed features cannot be tested as a result.
 func admissionFindings(ctx context.Context, c candidate.Candidate, p *pipeline.Plan) (findings []preflight.Finding) {
-	found, _, err := check.FindAdmission(ctx, c, false)
+	found, _, err := probe.Admission(ctx, c, false)
 	if err != nil {
 		return []preflight.Finding{{Name: "Services", Severity: preflight.Warning, Detail: "cannot determine how admission control treats them: " + err.Error()}}
 	}

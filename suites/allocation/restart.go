@@ -106,7 +106,7 @@ func createServicesDuringDisruption(ctx context.Context, cp *check.ControlPlane,
 			switch {
 			case refused && !transport.HasNoResponse(err):
 				Expect(err).NotTo(HaveOccurred(), "creating a Service with a dynamically allocated cluster IP")
-			case err != nil && !begun.Load() && !check.Transient(err):
+			case err != nil && !begun.Load() && !transport.Transient(err):
 				check.Must(err) // the server has not been disrupted yet, so a retry would fail too
 			case err != nil:
 				sawOutage = begun.Load()

@@ -99,3 +99,9 @@ func (*BufferedBody) Close() error { return nil }
 
 // RetryPause is the first pause before a request is repeated.
 const RetryPause = 200 * time.Millisecond
+
+// Transient reports whether a later try may succeed. There was no response, or the server is busy or out of order.
+func Transient(err error) bool {
+	status := apierrors.APIStatus(nil)
+	return !errors.As(err, &status) || apierrors.IsTooManyRequests(err) || insist.GaveUp(err)
+}

@@ -10,10 +10,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/run/probe"
 	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
@@ -43,7 +43,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 	var surroundings []environment.Surrounding
 	if t.ProbeNetwork && p.Traffic {
 		network.Go(func() (err error) {
-			surroundings, err = check.FindSurroundings(ctx, c)
+			surroundings, err = probe.Surroundings(ctx, c)
 			return err
 		})
 	}
@@ -65,7 +65,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 
 func (p *Plan) probeAdmission(ctx context.Context, c candidate.Candidate) *environment.Admission {
 	onlyTraffic := !slices.ContainsFunc(p.Declarations, func(d harness.Declaration) bool { return d.Runs > 0 && !d.Traffic })
-	found, accepted, err := check.FindAdmission(ctx, c, onlyTraffic)
+	found, accepted, err := probe.Admission(ctx, c, onlyTraffic)
 	if err != nil {
 		fmt.Fprintf(p.Out, "warning: cannot determine how admission control treats Services: %v\n", err)
 	}

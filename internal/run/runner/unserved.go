@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/environment"
+	"github.com/service-conformance/conformance/internal/run/probe"
 )
 
 // Unserved probes the proxy, and returns the optional features that it ignores. It probes only the features that the user claims
@@ -29,5 +29,5 @@ func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]stri
 	if len(implied) == 0 || !what.Has(spec.DataPlane) {
 		return nil, nil
 	}
-	return check.FindUnserved(ctx, c, implied)
+	return probe.Unserved(ctx, c, implied)
 }

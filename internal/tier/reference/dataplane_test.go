@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/run/probe"
 )
 
 // fixture bundles a data plane of the reference with Gomega assertions and test helpers.
@@ -41,7 +42,7 @@ func podName(name string) candidate.PodName {
 // The pod that FindSurroundings starts must listen on a port, because later checks connect to that pod to verify that the network works.
 func TestThePodThatProbedTheSurroundingsListens(t *testing.T) {
 	f := newFixture(t)
-	_, err := check.FindSurroundings(t.Context(), f.reference)
+	_, err := probe.Surroundings(t.Context(), f.reference)
 	f.Expect(err).NotTo(HaveOccurred())
 	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
 	control, err := f.LendPod(t.Context(), f.Nodes()[0].Name, ports)

@@ -1,4 +1,4 @@
-package check
+package probe
 
 import (
 	"context"
@@ -16,7 +16,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/environment"
 )
 
@@ -72,7 +71,7 @@ func findAdmissionWith(t *testing.T, admit func(*corev1.Service) (int, string)) 
 	a := &admissionStub{admit: admit}
 	a.server = httptest.NewServer(a)
 	t.Cleanup(a.server.Close)
-	found, _, err := FindAdmission(t.Context(), a, false)
+	found, _, err := Admission(t.Context(), a, false)
 	return found, a, err
 }
 
@@ -130,21 +129,6 @@ func TestWhatAdmissionRefusesIsFoundAndRightsThatAreMissingAreNot(t *testing.T) 
 	}
 	if _, _, err = findAdmissionWith(t, func(*corev1.Service) (int, string) { return http.StatusForbidden, plugin }); err == nil {
 		t.Error("one that refuses every Service was taken for one that refuses features")
-	}
-}
-
-func TestARefusedFeatureIsNotClaimed(t *testing.T) {
-	harness.Active.Admission = &environment.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
-	defer func() { harness.Active.Admission = nil }()
-	if isClaimed(spec.FeatureExternalIPs) || !isClaimed(spec.FeatureNodePort) {
-		t.Error("what is refused counts as claimed, or what is not does not")
-	}
-	d := Declaration{Requirements: []spec.ID{spec.ProxyExternalIPReachable}}
-	if _, why := harness.Active.Inapplicable(&candidate.Description{}, &d); !strings.Contains(why, "no external IPs here") {
-		t.Errorf("its checks: %q", why)
-	}
-	if _, why := harness.Active.Inapplicable(&candidate.Description{}, &Declaration{Requirements: []spec.ID{spec.ProxyClusterIPReachable}}); why != "" {
-		t.Errorf("others: %q", why)
 	}
 }
 

@@ -1,4 +1,4 @@
-package check
+package probe
 
 import (
 	"cmp"
@@ -15,23 +15,27 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/workspace"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// FindUnserved returns the given features that the API server accepts but the proxy ignores entirely. A feature counts as
+// Unserved returns the given features that the API server accepts but the proxy ignores entirely. A feature counts as
 // ignored if it has no effect for any client, on a minimal Service whose cluster IP works. The list may include spec.HostAccess.
-func FindUnserved(ctx context.Context, c candidate.Candidate, features []string) (unserved []string, err error) {
+func Unserved(ctx context.Context, c candidate.Candidate, features []string) (unserved []string, err error) {
 	what := c.Describe()
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
 	if err != nil {
 		return nil, err
 	}
 	defer plane.Release()
-	err = inTemporaryNamespace(ctx, plane, &what, "features", func(cp *ControlPlane, namespace string) error {
-		p := &featureProbe{cp: cp, plane: plane, description: &what, namespace: namespace}
+	err = workspace.Temporarily(ctx, plane, &what, "features", func(w *workspace.Workspace) error {
+		p := &featureProbe{workspace: w, plane: plane, description: &what}
 		if err := p.startBackendAndClients(ctx); err != nil {
 			return err
 		}
@@ -66,30 +70,29 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 
 // featureProbe tests which optional features the proxy implements. It creates one Service per feature, with backend and clients on one node.
 type featureProbe struct {
-	cp          *ControlPlane
+	workspace   *workspace.Workspace
 	plane       candidate.DataPlane
 	description *candidate.Description
-	namespace   string
 	backend     candidate.Pod
 	clients     []candidate.Client
 	addresses   []netip.Addr // unused IPs, to assign as external and load balancer IPs
 }
 
 func (p *featureProbe) startBackendAndClients(ctx context.Context) error {
-	node, family, ports := p.plane.Nodes()[0].Name, p.cp.PrimaryFamily(), slices.Clone(defaultPorts)
-	client, err := p.plane.LendPod(ctx, node, defaultPorts)
+	node, family, ports := p.plane.Nodes()[0].Name, p.workspace.PrimaryFamily(), slices.Clone(contract.DefaultPorts)
+	client, err := p.plane.LendPod(ctx, node, contract.DefaultPorts)
 	if err != nil {
 		return err
 	}
 	if p.description.Has(spec.SCTP) {
-		ports = append(ports, candidate.PodPort{Name: "sctp", Protocol: corev1.ProtocolSCTP, Number: BackendPort})
+		ports = append(ports, candidate.PodPort{Name: "sctp", Protocol: corev1.ProtocolSCTP, Number: check.BackendPort})
 	}
-	if p.backend, err = p.plane.StartPod(ctx, candidate.Pod{PodName: candidate.PodName{Namespace: p.namespace, Name: "backend"}, Node: node, Ports: ports}); err != nil {
+	if p.backend, err = p.plane.StartPod(ctx, candidate.Pod{PodName: candidate.PodName{Namespace: p.workspace.Namespace(), Name: "backend"}, Node: node, Ports: ports}); err != nil {
 		return err
 	}
-	p.clients = []candidate.Client{FromPod(client), Host(node)}
+	p.clients = []candidate.Client{check.FromPod(client), check.Host(node)}
 	if p.description.Has(spec.RoutedClient) {
-		p.clients = append(p.clients, Outside(node))
+		p.clients = append(p.clients, check.Outside(node))
 	}
 	p.addresses = slices.DeleteFunc(slices.Clone(p.plane.ExternalAddresses()), func(a netip.Addr) bool { return a.Is4() != (family == corev1.IPv4Protocol) })
 	return nil
@@ -98,7 +101,7 @@ func (p *featureProbe) startBackendAndClients(ctx context.Context) error {
 const featureProbePort = 80
 
 func featureProbeService(name string) *corev1.Service {
-	svc := Service(strings.ToLower(name), WithPorts(Port("tcp", corev1.ProtocolTCP, featureProbePort, BackendPort)))
+	svc := check.Service(strings.ToLower(name), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, featureProbePort, check.BackendPort)))
 	svc.Spec.Selector = nil
 	return svc
 }
@@ -112,10 +115,10 @@ func (p *featureProbe) servesHostNetwork(ctx context.Context) (bool, error) {
 	var trials []candidate.Probe
 	nodes := p.plane.Nodes()
 	for _, node := range nodes[:min(2, len(nodes))] {
-		trial.From = Host(node.Name)
+		trial.From = check.Host(node.Name)
 		trials = append(trials, trial)
 	}
-	return p.await(ctx, ConvergenceBound/4, trials...)
+	return p.await(ctx, check.ConvergenceBound/4, trials...)
 }
 
 func (p *featureProbe) hasEffect(ctx context.Context, feature string, address netip.Addr) (bool, error) {
@@ -124,9 +127,9 @@ func (p *featureProbe) hasEffect(ctx context.Context, feature string, address ne
 	case spec.FeatureExternalIPs:
 		svc.Spec.ExternalIPs = []string{address.String()}
 	case spec.FeatureSCTP:
-		svc.Spec.Ports = append(svc.Spec.Ports, Port("sctp", corev1.ProtocolSCTP, featureProbePort, BackendPort))
+		svc.Spec.Ports = append(svc.Spec.Ports, check.Port("sctp", corev1.ProtocolSCTP, featureProbePort, check.BackendPort))
 	default:
-		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
+		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(check.NoLoadBalancerClass)
 	}
 	control, err := p.createReachable(ctx, svc, address)
 	if err != nil {
@@ -140,7 +143,7 @@ func (p *featureProbe) hasEffect(ctx context.Context, feature string, address ne
 	if feature == spec.FeatureSCTP {
 		trials = []candidate.Probe{control}
 	}
-	return p.await(ctx, ConvergenceBound/4, trials...)
+	return p.await(ctx, check.ConvergenceBound/4, trials...)
 }
 
 // createReachable creates the Service, and returns the probe with which a pod has reached its cluster IP.
@@ -154,16 +157,16 @@ func (p *featureProbe) createReachable(ctx context.Context, svc *corev1.Service,
 	}
 	control = candidate.Probe{
 		From: p.clients[0], To: netip.AddrPortFrom(clusterIP, featureProbePort), Protocol: corev1.ProtocolTCP,
-		Count: 1, Timeout: time.Second, Repeats: udpRetransmissions,
+		Count: 1, Timeout: time.Second, Repeats: contract.UDPRetransmissions,
 	}
-	if works, err := p.await(ctx, ConvergenceBound, control); !works {
+	if works, err := p.await(ctx, check.ConvergenceBound, control); !works {
 		return control, cmp.Or(err, errors.New("the Service does not answer on its cluster IP"))
 	}
 	return control, nil
 }
 
 func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress netip.Addr) (*corev1.Service, error) {
-	services, family := p.cp.client.CoreV1().Services(p.namespace), p.cp.PrimaryFamily()
+	services, family := p.workspace.Client.CoreV1().Services(p.workspace.Namespace()), p.workspace.PrimaryFamily()
 	svc, err := insist.Create(ctx, services, svc)
 	if err == nil && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
 		status := fmt.Appendf(nil, `{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, ingress)
@@ -172,7 +175,7 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	if err != nil {
 		return nil, err
 	}
-	_, err = insist.Create(ctx, p.cp.client.DiscoveryV1().EndpointSlices(p.namespace), newEndpointSlice(svc.Name, svc, family, p.backend))
+	_, err = insist.Create(ctx, p.workspace.Client.DiscoveryV1().EndpointSlices(p.workspace.Namespace()), testobjects.EndpointSlice(svc.Name, svc, family, check.Endpoint(p.backend, family)))
 	return svc, err
 }
 

@@ -1,4 +1,4 @@
-package check
+package workspace
 
 import (
 	"slices"
@@ -32,8 +32,8 @@ func TestOnlyAddressesOfChecksWhoseServicesAreGoneAreRemoved(t *testing.T) {
 		address("10.96.0.6", "", "", ""),
 		&networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: "10.96.0.7", Labels: map[string]string{testobjects.RunLabel: "conformance-a-2"}}}, // reserved by a check that was killed
 	)
-	cp := &ControlPlane{client: fromclientset.Of(client)}
-	if err := cp.removeStrays(t.Context()); err != nil {
+	w := &Workspace{Client: fromclientset.Of(client)}
+	if err := w.RemoveStrays(t.Context(), func(string, string, ...any) {}); err != nil {
 		t.Fatal(err)
 	}
 	list, err := client.NetworkingV1().IPAddresses().List(t.Context(), metav1.ListOptions{})

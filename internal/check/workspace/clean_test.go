@@ -1,6 +1,7 @@
-package check
+package workspace
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -15,6 +16,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/check/transport"
+	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -51,8 +54,8 @@ func TestCleaningLeavesNoNamespaceBecauseOfAnother(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cp := &ControlPlane{client: client, spaces: []string{"kept", "dead", "late", "good"}}
-		err = cp.removeNamespaces(t.Context())
+		w := &Workspace{Client: client, spaces: []string{"kept", "dead", "late", "good"}}
+		err = w.removeNamespaces(t.Context())
 		if err == nil || !strings.Contains(err.Error(), "delete namespace kept") || !strings.Contains(err.Error(), "delete namespace dead") ||
 			strings.Contains(err.Error(), "late") || strings.Contains(err.Error(), "good") {
 			t.Errorf("error %v, not one about the namespaces kept and dead", err)
@@ -100,10 +103,59 @@ func TestCleaningDeletesServicesByPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = (&ControlPlane{client: client}).deleteServices(t.Context(), "own")
+		err = (&Workspace{Client: client}).DeleteServices(t.Context(), "own")
 		server.Close()
 		if (err != nil) != (want.atOnce == 0) || requests != want.requests || left != want.held {
 			t.Errorf("%s: %d requests left %d Services, want %d and %d: %v", name, requests, left, want.requests, want.held, err)
 		}
 	}
+}
+
+// invalidServiceServer is an API server that stores one invalid Service. It rejects every update of it that keeps the cluster IP.
+type invalidServiceServer struct{ corev1.Service }
+
+func (s *invalidServiceServer) RoundTrip(r *http.Request) (*http.Response, error) {
+	code, body := http.StatusOK, transport.MustJSON(&s.Service)
+	switch r.Method {
+	case http.MethodDelete:
+		body = transport.MustJSON(&corev1.ServiceList{Items: []corev1.Service{s.Service}})
+		s.ResourceVersion, s.DeletionTimestamp, s.DeletionGracePeriodSeconds = "2", new(metav1.Now()), new(int64(0))
+	case http.MethodPut:
+		var sent corev1.Service
+		switch err := json.NewDecoder(r.Body).Decode(&sent); {
+		case err != nil:
+			return nil, err
+		case sent.ResourceVersion != s.ResourceVersion:
+			code = http.StatusConflict
+		case sent.Spec.Type == corev1.ServiceTypeExternalName && sent.Spec.ClusterIP != "":
+			code = http.StatusUnprocessableEntity
+		default:
+			s.Service = sent
+		}
+	}
+	w := httptest.NewRecorder()
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	w.Body.Write(body)
+	return w.Result(), nil
+}
+
+func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &invalidServiceServer{corev1.Service{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: "a", UID: "1", ResourceVersion: "1", Finalizers: []string{"example.com/guard"}},
+			Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ClusterIP: "10.96.0.9"},
+		}}
+		client, err := apiclient.New(&rest.Config{
+			Host: "http://server", QPS: -1, ContentConfig: rest.ContentConfig{ContentType: "application/json"},
+			Transport: transport.OtherWriters{Next: server, ForeignMetadata: transport.NewForeignMetadata(&environment.Admission{Finalizers: []string{"example.com/guard"}}, func(string) bool { return true })},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = (&Workspace{Client: client}).DeleteServices(context.WithValue(t.Context(), transport.CleaningUp{}, true), "n")
+		if err != nil || len(server.Finalizers) != 1 || server.Spec.ClusterIP != corev1.ClusterIPNone {
+			t.Errorf("finalizers %v, cluster IP %q, error %v", server.Finalizers, server.Spec.ClusterIP, err)
+		}
+	})
 }

@@ -1,4 +1,4 @@
-package check
+package workspace
 
 import (
 	"crypto/sha256"
@@ -53,22 +53,21 @@ func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 	l.lastWrites = append(l.lastWrites, numberedWrite{l.writeCount, time.Now(), e})
 }
 
-// noteOutage records the check's last writes if the API server went down right after them. It runs after the cleanup, because
-// the cleanup's requests may be the first to notice the outage.
-func (cp *ControlPlane) noteOutage() {
-	l := &cp.exposure.writes
+// Outage returns the check's last writes if the API server went down right after them, and otherwise nil.
+func (w *Workspace) Outage() *verdict.Outage {
+	l := &w.exposure.writes
 	l.mu.Lock()
 	last, lost := l.lastWrites, l.sawNoResponse
 	l.sawNoResponse = true
 	l.mu.Unlock()
-	if len(last) == 0 || cp.disturbance(contract.Use{Outage: lost, LastWrite: last[len(last)-1].recordedAt}) == "" {
-		return
+	if len(last) == 0 || w.Disturbance(contract.Use{Outage: lost, LastWrite: last[len(last)-1].recordedAt}) == "" {
+		return nil
 	}
 	outage := &verdict.Outage{}
-	for _, w := range last {
-		command := w.Command()
+	for _, write := range last {
+		command := write.Command()
 		digest := sha256.Sum256([]byte(verdict.Mask(command)))
-		outage.Requests = append(outage.Requests, verdict.Request{Number: w.number, Digest: fmt.Sprintf("%.8x", digest), Command: command, Status: w.Code})
+		outage.Requests = append(outage.Requests, verdict.Request{Number: write.number, Digest: fmt.Sprintf("%.8x", digest), Command: command, Status: write.Code})
 	}
-	current.result.Outage = outage
+	return outage
 }

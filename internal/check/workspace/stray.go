@@ -1,4 +1,4 @@
-package check
+package workspace
 
 import (
 	"context"
@@ -13,12 +13,12 @@ import (
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
-// removeStrays deletes leftover IPAddress objects before a check that has the Service CIDR to itself. kube-apiserver's repair loop
+// RemoveStrays deletes leftover IPAddress objects before a check that has the Service CIDR to itself. kube-apiserver's repair loop
 // sometimes creates an IPAddress for a deleted Service, which stays for minutes. spec.AllocFreedStaysFree covers that bug, but in a
 // small range the lost address would make this check fail an unrelated requirement. IPAddresses with the run label, left by a killed
 // check, are deleted for the same reason. Other objects whose parent is outside the suite's namespaces are kept.
-func (cp *ControlPlane) removeStrays(ctx context.Context) error {
-	addresses := cp.client.NetworkingV1().IPAddresses()
+func (w *Workspace) RemoveStrays(ctx context.Context, record func(name, format string, args ...any)) error {
+	addresses := w.Client.NetworkingV1().IPAddresses()
 	list, err := addresses.List(ctx, metav1.ListOptions{})
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) { // this API server exposes no IPAddress objects
 		return nil
@@ -39,12 +39,12 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 		if !ours {
 			continue
 		}
-		if _, err := cp.client.CoreV1().Services(parent.Namespace).Get(ctx, parent.Name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
+		if _, err := w.Client.CoreV1().Services(parent.Namespace).Get(ctx, parent.Name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
 			continue // the Service exists, or the Get failed with an error that the check will run into too
 		}
 		err := addresses.Delete(ctx, object.Name, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &object.UID}})
 		if err == nil {
-			Record("orphaned IPAddress "+object.Name+" removed", "it belonged to the deleted Service %s/%s of an earlier check", parent.Namespace, parent.Name)
+			record("orphaned IPAddress "+object.Name+" removed", "it belonged to the deleted Service %s/%s of an earlier check", parent.Namespace, parent.Name)
 		} else if !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 			errs = append(errs, fmt.Errorf("delete orphaned IPAddress %s: %w", object.Name, err))
 		}
@@ -55,5 +55,5 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 // parentInSuiteNamespace returns the parent of an IPAddress, and whether that is a Service in one of the suite's namespaces.
 func parentInSuiteNamespace(object *networkingv1.IPAddress) (*networkingv1.ParentReference, bool) {
 	p := object.Spec.ParentRef
-	return p, p != nil && p.Resource == "services" && strings.HasPrefix(p.Namespace, namespacePrefix)
+	return p, p != nil && p.Resource == "services" && strings.HasPrefix(p.Namespace, NamespacePrefix)
 }
