@@ -217,11 +217,11 @@ func bundleWithReport(t *testing.T, files bundle.Files, r *report.Report) bundle
 		t.Fatal(err)
 	}
 	changed[report.JSONFile] = append(data, '\n')
-	for _, face := range report.Faces {
+	for _, format := range report.DefaultFormats() {
 		if len(r.Problems()) > 0 {
 			break // skip rendering, which may be impossible for an invalid report
 		}
-		if changed[face.File], err = face.Render(r); err != nil {
+		if changed[format.File], err = format.Render(r); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -317,10 +317,10 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		delete(files, name)
 		add("without "+name+", summed", withRecomputedDigests(t, files))
 	}
-	for _, face := range report.Faces {
+	for _, format := range report.DefaultFormats() {
 		files := clone()
-		files[face.File] = append(files[face.File], "<!-- better -->"...)
-		add("another "+face.File, withRecomputedDigests(t, files))
+		files[format.File] = append(files[format.File], "<!-- better -->"...)
+		add("another "+format.File, withRecomputedDigests(t, files))
 	}
 	replaced := func(name, file, old, new string) {
 		files := clone()

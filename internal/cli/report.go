@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -30,15 +29,12 @@ func newReport() *cobra.Command {
 }
 
 func newReportRender() *cobra.Command {
-	var formats []string
+	var names []string
 	var to string
 	cmd := &cobra.Command{
 		Use:   "render REPORT",
 		Short: "render a report as HTML, Markdown, YAML or JUnit",
-		Long: `Render a report as a web page (html), Markdown for a pull request (md), a summary for reviewers (yaml),
-JUnit by check (junit) or by requirement (requirements), or OpenMetrics.
-The partial results of a killed run can be rendered too.
-` + reportArgumentHelp,
+		Long:  "Render a report in these formats:\n\n" + formatsHelp() + "\nThe partial results of a killed run can be rendered too.\n" + reportArgumentHelp,
 		Example: `  conformance report render conformance-report
   conformance report render conformance-report --format html,md --to public`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -48,7 +44,7 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			renderers, err := renderersForFormats(formats)
+			formats, err := formatsNamed(names)
 			if err != nil {
 				return err
 			}
@@ -68,12 +64,12 @@ The partial results of a killed run can be rendered too.
 				}
 			}
 			if err := report.CheckFolder(to); err != nil {
-				return usage("%w", errors.New(strings.ReplaceAll(err.Error(), "--report-dir", "--to")))
+				return usage("%w; choose another with --to", err)
 			}
 			if bundle.IsSigned(to) {
 				return usage("%s is a signed bundle and cannot be changed: specify another directory with --to", to)
 			}
-			paths, err := r.WriteFaces(to, renderers...)
+			paths, err := r.WriteFormats(to, formats...)
 			if err == nil && bundle.Is(to) {
 				err = bundle.Sum(to)
 			}
@@ -84,27 +80,35 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, requirements, requirement-ids, prow, metrics (default all but the last three)")
+	cmd.Flags().StringSliceVar(&names, "format", nil, "formats to write (default those that a run writes)")
 	cmd.Flags().StringVar(&to, "to", "", "output directory (default the report's directory, or NAME-report for NAME.tar.gz)")
 	return cmd
 }
 
-func renderersForFormats(formats []string) (renderers []report.Face, err error) {
-	if len(formats) == 0 {
-		return report.Faces, nil
-	}
-	var names []string
-	byName := map[string]report.Face{}
-	for _, f := range append(slices.Clone(report.Faces), report.RequirementIDs(), report.ProwJUnit(), report.MetricsAs(report.MetricsFile)) {
-		names = append(names, f.Name)
-		byName[f.Name] = f
-	}
-	for _, name := range formats {
-		f, known := byName[name]
-		if !known {
-			return nil, usage("--format %s: must be one of %s", name, strings.Join(names, ", "))
+func formatsHelp() (help string) {
+	for _, f := range report.Formats {
+		help += fmt.Sprintf("  %-16s %s", f.Name, f.Help)
+		if !f.Default {
+			help += " (only with --format)"
 		}
-		renderers = append(renderers, f)
+		help += "\n"
 	}
-	return renderers, nil
+	return help
+}
+
+func formatsNamed(names []string) (formats []report.Format, err error) {
+	if len(names) == 0 {
+		return report.DefaultFormats(), nil
+	}
+	var known []string
+	for _, f := range report.Formats {
+		known = append(known, f.Name)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, usage("--format %s: must be one of %s", name, strings.Join(known, ", "))
+		}
+		formats = append(formats, report.FormatNamed(name))
+	}
+	return formats, nil
 }

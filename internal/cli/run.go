@@ -139,8 +139,8 @@ func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 	r := p.Undecided(cause)
 	r.Started, r.Candidate.Tier, r.Selection = time.Now(), f.Tier, &report.Selection{JUnitProperties: p.JUnitProperties}
 	r.Ended = []report.EndedProgram{{Program: "the set-up", How: redact.Credentials(cause.Error())}}
-	_, _ = redact.Report(r).WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit},
-		report.Face{File: report.RequirementsFile, Render: (*report.Report).RequirementsJUnit}) // the caller reports cause, so a write error is dropped
+	// The caller reports cause, so a write error is dropped.
+	_, _ = redact.Report(r).WriteFormats(p.ReportDir, report.FormatNamed("junit"), report.FormatNamed("requirements"))
 }
 
 // exitErrorFor returns the error that carries the exit code for the result and error of a run, or nil for exit code 0.

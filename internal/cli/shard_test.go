@@ -199,9 +199,9 @@ func TestARunInShardsIsTheRun(t *testing.T) {
 			if code != wantCode || !strings.Contains(stdout, "verdict: ") {
 				t.Errorf("exit code %d, want %d\n%s%s\n%s", code, wantCode, stdout, stderr, failureMessages(t, merged))
 			}
-			for _, face := range report.Faces {
-				if info, err := os.Stat(filepath.Join(merged, face.File)); err != nil || info.Size() == 0 {
-					t.Errorf("%s was not written: %v", face.File, err)
+			for _, format := range report.DefaultFormats() {
+				if info, err := os.Stat(filepath.Join(merged, format.File)); err != nil || info.Size() == 0 {
+					t.Errorf("%s was not written: %v", format.File, err)
 				}
 			}
 		})

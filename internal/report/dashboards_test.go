@@ -88,7 +88,7 @@ func TestThePageNamesTheKnownDeviationsOfABehavior(t *testing.T) {
 }
 
 func TestRequirementIDsSuitTestGridTestRailAndGitLab(t *testing.T) {
-	face, id := RequirementIDs(), requirement(t, spec.Must)
+	face, id := FormatNamed("requirement-ids"), requirement(t, spec.Must)
 	if found, _ := path.Match("junit*.xml", face.File); !found {
 		t.Errorf("TestGrid does not read %s", face.File)
 	}

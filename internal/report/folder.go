@@ -19,7 +19,6 @@ import (
 
 // Names of the files in a report folder.
 const (
-	JUnitFile   = "junit_01.xml"
 	JSONFile    = "report.json"
 	partialFile = "results.partial.jsonl"
 	lockFile    = ".conformance.lock" // held by the run that writes
@@ -37,9 +36,6 @@ type Folder struct {
 	// findings lists the files of findings that this run has written.
 	findings *[]string
 }
-
-// resultFiles are the files that Finish writes.
-var resultFiles = []string{JUnitFile, RequirementsFile, YAMLFile, MarkdownFile, HTMLFile, JSONFile}
 
 // OpenFolder creates and locks the directory, and moves the results of an earlier run to PreviousFolder. It fails if a file that this
 // program did not write has the name of a report. All other files are left alone.
@@ -68,14 +64,18 @@ func OpenFolder(dir string) (*Folder, error) {
 
 // setAside moves the reports and logs of the run before away, so that nobody takes them for those of this run, or of one that is killed.
 func setAside(d *owned.Dir) error {
-	// CI systems collect JUnit from subdirectories too. It can be rendered again from report.json.
-	for _, name := range []string{JUnitFile, RequirementsFile, RequirementIDs().File} {
+	rendered := filesOf(Formats)
+	for _, name := range rendered {
+		if filepath.Ext(name) != ".xml" {
+			continue
+		}
+		// CI systems collect JUnit from subdirectories too. It can be rendered again from report.json.
 		if err := d.Remove(name, PreviousFolder+"/"+name); err != nil {
 			return err
 		}
 	}
 	old := slices.DeleteFunc(d.Files(""), func(name string) bool {
-		return !slices.Contains(resultFiles, name) && name != MetricsFile && name != "metrics.txt" && !strings.HasPrefix(name, LogsFolder+"/")
+		return !slices.Contains(rendered, name) && name != JSONFile && name != "metrics.txt" && !strings.HasPrefix(name, LogsFolder+"/")
 	})
 	replaced := d.Files(PreviousFolder + "/")
 	if !slices.Contains(old, JSONFile) && slices.Contains(replaced, PreviousFolder+"/"+JSONFile) {
@@ -93,7 +93,7 @@ func setAside(d *owned.Dir) error {
 	if err := d.Remove(partialFile); err != nil {
 		return err
 	}
-	return d.Check(append([]string{partialFile}, resultFiles...)...)
+	return d.Check(append(filesOf(DefaultFormats()), JSONFile, partialFile)...)
 }
 
 // clusterNamePattern matches the random name of a cluster that a run created.
@@ -127,13 +127,14 @@ func (f *Folder) release(reported bool) error {
 }
 
 // CheckFolder reports what will keep OpenFolder from making the folder, as far as that can be known without making it.
+// The caller adds which flag chooses another.
 func CheckFolder(dir string) error {
 	existing := filepath.Clean(dir)
 	for {
 		info, err := os.Stat(existing)
 		if err == nil {
 			if !info.IsDir() {
-				return fmt.Errorf("report directory: %s is not a directory; choose another with --report-dir", existing)
+				return fmt.Errorf("report directory: %s is not a directory", existing)
 			}
 			break
 		}
@@ -141,11 +142,11 @@ func CheckFolder(dir string) error {
 			existing = parent
 			continue
 		}
-		return fmt.Errorf("report directory: %w; choose another with --report-dir", err)
+		return fmt.Errorf("report directory: %w", err)
 	}
 	f, err := os.CreateTemp(existing, ".conformance-*")
 	if err != nil {
-		return fmt.Errorf("report directory is not writable: %w; choose another with --report-dir", err)
+		return fmt.Errorf("report directory is not writable: %w", err)
 	}
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
@@ -163,7 +164,7 @@ func (f *Folder) keep(what any) error {
 	return err
 }
 
-// Finish writes report.json and its faces, each complete or not at all, and returns their paths, report.json last.
+// Finish writes report.json and the default formats, each complete or not at all, and returns their paths, report.json last.
 func (f *Folder) Finish(r *Report) ([]string, error) {
 	if r.Selection.Searches() { // it may come from another directory, as on kind or in a merge
 		r.Selection.ReportDir = f.dir
@@ -172,7 +173,7 @@ func (f *Folder) Finish(r *Report) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("write report: %w", err)
 	}
-	paths, err := r.WriteFaces(f.dir, Faces...)
+	paths, err := r.WriteFormats(f.dir, DefaultFormats()...)
 	if err = cmp.Or(err, f.finishFindings(r)); err != nil {
 		return paths, err
 	}
@@ -182,19 +183,19 @@ func (f *Folder) Finish(r *Report) ([]string, error) {
 	return append(paths, filepath.Join(f.dir, JSONFile)), f.release(true)
 }
 
-// WriteFaces renders the report in the given formats into a directory, which it creates if necessary. It writes nothing if one of them
+// WriteFormats renders the report in the given formats into a directory, which it creates if necessary. It writes nothing if one of them
 // cannot be rendered or would replace a file that this program did not write.
-func (r *Report) WriteFaces(dir string, faces ...Face) (paths []string, err error) {
+func (r *Report) WriteFormats(dir string, formats ...Format) (paths []string, err error) {
 	files, metrics := map[string][]byte{}, map[string][]byte{}
-	for _, face := range faces {
-		data, err := face.Render(r)
+	for _, format := range formats {
+		data, err := format.Render(r)
 		if err != nil {
-			return nil, fmt.Errorf("render %s: %w", face.File, err)
+			return nil, fmt.Errorf("render %s: %w", format.File, err)
 		}
-		path := filepath.Join(dir, face.File)
+		path := filepath.Join(dir, format.File)
 		paths = append(paths, path)
-		if face.Name != MetricsAs("").Name {
-			files[filepath.ToSlash(filepath.Clean(face.File))] = data
+		if format.Name != MetricsFormat {
+			files[filepath.ToSlash(filepath.Clean(format.File))] = data
 			continue
 		}
 		// Metrics can have any name, and a collector's directory is no place for a record.

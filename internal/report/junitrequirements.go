@@ -19,12 +19,10 @@ func (r *Report) RequirementsJUnit() ([]byte, error) {
 	return r.requirementsJUnit(func(id spec.ID, statement string) string { return strings.TrimSuffix(string(id)+": "+statement, ": ") })
 }
 
-// RequirementIDs returns a format like RequirementsJUnit in which each test case is named by its ID only, because TestRail limits the length of
+// requirementIDsJUnit is like RequirementsJUnit, but names each test case by its ID only, because TestRail limits the length of
 // names. The format is opt-in, because TestGrid would also read a file named junit_*.xml.
-func RequirementIDs() Face {
-	return Face{"requirement-ids", "junit_requirements.xml", func(r *Report) ([]byte, error) {
-		return r.requirementsJUnit(func(id spec.ID, _ string) string { return string(id) })
-	}}
+func (r *Report) requirementIDsJUnit() ([]byte, error) {
+	return r.requirementsJUnit(func(id spec.ID, _ string) string { return string(id) })
 }
 
 func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) string) ([]byte, error) {

@@ -9,23 +9,21 @@ func (c *CheckVerdict) flakyFailures() []junitMessage {
 	return []junitMessage{{Message: oneLine(text), Type: "failed before a retry", Text: text}}
 }
 
-// ProwJUnit returns a JUnit format that adds a failed test case before each case that passed on a retry. Prow's Spyglass needs that pair to show a
+// prowJUnit is like JUnit, but adds a failed test case before each case that passed on a retry. Prow's Spyglass needs that pair to show a
 // flake (classifyTests in pkg/spyglass/lenses/junit). Other tools would count a failure, so the format is opt-in.
-func ProwJUnit() Face {
-	return Face{"prow", JUnitFile, func(r *Report) ([]byte, error) {
-		suites := r.junitSuites()
-		for i := range suites {
-			s := &suites[i]
-			var cases []junitCase
-			for _, j := range s.Cases {
-				if len(j.Flaky) > 0 && j.Skipped == nil {
-					cases = append(cases, junitCase{Name: j.Name, Classname: j.Classname, Time: seconds(0), Failure: &j.Flaky[0]})
-					s.Tests, s.Failures, j.Flaky = s.Tests+1, s.Failures+1, nil
-				}
-				cases = append(cases, j)
+func (r *Report) prowJUnit() ([]byte, error) {
+	suites := r.junitSuites()
+	for i := range suites {
+		s := &suites[i]
+		var cases []junitCase
+		for _, j := range s.Cases {
+			if len(j.Flaky) > 0 && j.Skipped == nil {
+				cases = append(cases, junitCase{Name: j.Name, Classname: j.Classname, Time: seconds(0), Failure: &j.Flaky[0]})
+				s.Tests, s.Failures, j.Flaky = s.Tests+1, s.Failures+1, nil
 			}
-			s.Cases = cases
+			cases = append(cases, j)
 		}
-		return r.junitFile(suites)
-	}}
+		s.Cases = cases
+	}
+	return r.junitFile(suites)
 }

@@ -69,7 +69,7 @@ func renderAllFormats(t *testing.T, r *Report) map[string]string {
 	var text strings.Builder
 	r.WriteSummary(&text, Palette{})
 	faces := map[string]string{"text": text.String()}
-	for _, f := range Faces {
+	for _, f := range DefaultFormats() {
 		data, err := f.Render(r)
 		if err != nil {
 			t.Fatal(err)

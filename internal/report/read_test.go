@@ -63,11 +63,11 @@ func TestOpenReadsWhatARunHasWritten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, face := range Faces {
-			one, errOne := face.Render(wrote)
-			other, errOther := face.Render(read)
+		for _, format := range DefaultFormats() {
+			one, errOne := format.Render(wrote)
+			other, errOther := format.Render(read)
 			if errOne != nil || errOther != nil || !bytes.Equal(one, other) {
-				t.Errorf("%s of the report that was read differs: %v %v", face.File, errOne, errOther)
+				t.Errorf("%s of the report that was read differs: %v %v", format.File, errOne, errOther)
 			}
 		}
 	}
@@ -207,9 +207,9 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, face := range Faces {
-			if _, err := face.Render(r); err != nil {
-				t.Errorf("%s: %v", face.File, err)
+		for _, format := range DefaultFormats() {
+			if _, err := format.Render(r); err != nil {
+				t.Errorf("%s: %v", format.File, err)
 			}
 		}
 		if r.Shortly() == "" && r.Verdict != "" {
@@ -237,13 +237,13 @@ func TestFacesObeyNoTextOfTheCandidate(t *testing.T) {
 			c.Reason = evil
 		}
 	}
-	for _, face := range Faces {
-		data, err := face.Render(r)
+	for _, format := range DefaultFormats() {
+		data, err := format.Render(r)
 		if err != nil {
 			t.Fatal(err)
 		}
 		text := string(data)
-		if face.Name == "yaml" { // YAML quotes markup, so only escape sequences matter
+		if format.Name == "yaml" { // YAML quotes markup, so only escape sequences matter
 			if strings.Contains(text, "\x1b") {
 				t.Error("report.yaml moves the cursor")
 			}
@@ -251,7 +251,7 @@ func TestFacesObeyNoTextOfTheCandidate(t *testing.T) {
 		}
 		for _, bad := range []string{"<script>alert", "<img", "\x1b", `href="javascript:`} {
 			if strings.Contains(text, bad) {
-				t.Errorf("%s holds %q", face.File, bad)
+				t.Errorf("%s holds %q", format.File, bad)
 			}
 		}
 	}

@@ -185,7 +185,7 @@ func TestRunsThatCannotWriteTheirReportKeepTheLastCompleteOne(t *testing.T) {
 		if r := Build(Run{Seed: seed + 1}, nil); seed == 0 {
 			_, err = f.Finish(r)
 		} else { // the disk is full before report.json is written
-			_, err = r.WriteFaces(dir, Faces...)
+			_, err = r.WriteFormats(dir, DefaultFormats()...)
 		}
 		if err = errors.Join(err, f.Close()); err != nil {
 			t.Fatal(err)

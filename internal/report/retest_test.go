@@ -136,7 +136,7 @@ func TestARetryIsFlakyInJUnit(t *testing.T) {
 	for name, c := range map[string]struct {
 		render func(*Report) ([]byte, error)
 		want   [2]int
-	}{"junit": {(*Report).JUnit, [2]int{1, 0}}, "requirements": {(*Report).RequirementsJUnit, [2]int{1, 0}}, "prow": {ProwJUnit().Render, [2]int{0, 1}}} {
+	}{"junit": {(*Report).JUnit, [2]int{1, 0}}, "requirements": {(*Report).RequirementsJUnit, [2]int{1, 0}}, "prow": {(*Report).prowJUnit, [2]int{0, 1}}} {
 		data, err := c.render(r)
 		text := string(data)
 		if got := [2]int{strings.Count(text, "<flakyFailure "), strings.Count(text, "<failure ")}; err != nil || got != c.want ||

@@ -78,17 +78,17 @@ func decodeStrictly(data []byte) (*report.Report, error) {
 
 // verifyRendered compares the bundle's rendered files with what this binary renders from the report.
 func verifyRendered(files Files, r *report.Report) (findings []string) {
-	for _, face := range report.Faces {
-		data, exists := files[face.File]
+	for _, format := range report.DefaultFormats() {
+		data, exists := files[format.File]
 		if !exists {
 			continue // rendered files are optional, because they can be regenerated
 		}
-		rendered, err := face.Render(r)
+		rendered, err := format.Render(r)
 		switch {
 		case err != nil:
-			findings = append(findings, fmt.Sprintf("%s cannot be rendered: %v", face.File, err))
+			findings = append(findings, fmt.Sprintf("%s cannot be rendered: %v", format.File, err))
 		case !bytes.Equal(data, rendered):
-			findings = append(findings, fmt.Sprintf("%s differs from what this binary renders from %s", face.File, report.JSONFile))
+			findings = append(findings, fmt.Sprintf("%s differs from what this binary renders from %s", format.File, report.JSONFile))
 		}
 	}
 	return findings

@@ -206,11 +206,11 @@ func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
 		"kube-apiserver/v1.37.1/kine-sqlite": {"kube-apiserver v1.37.1", "conformant"},
 	} {
 		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
-		for _, face := range report.Faces {
-			data, err := face.Render(r)
-			m := verdictPatterns[face.File].FindSubmatch(data)
+		for _, format := range report.DefaultFormats() {
+			data, err := format.Render(r)
+			m := verdictPatterns[format.File].FindSubmatch(data)
 			if err != nil || m == nil || strings.ReplaceAll(string(m[1]), "-", " ") != want[1] || !bytes.Contains(data, []byte(want[0])) {
-				t.Errorf("%s, %s: %q, %v; want %q", path, face.File, m, err, want)
+				t.Errorf("%s, %s: %q, %v; want %q", path, format.File, m, err, want)
 			}
 		}
 	}
@@ -272,7 +272,7 @@ func TestAnotherBuildAcceptsTheJUnitOfEveryCheck(t *testing.T) {
 		results = append(results, result.Result{Suite: definitions[0].Suite, Check: name, Requirements: definitions[0].Requirements, Verdict: result.Conformant})
 	}
 	r := report.Build(report.Run{Planned: len(results)}, results)
-	data, err := report.Faces[slices.IndexFunc(report.Faces, func(f report.Face) bool { return f.File == report.JUnitFile })].Render(r)
+	data, err := r.JUnit()
 	if err != nil || len(r.Checks) == 0 {
 		t.Fatalf("%d checks, error %v", len(r.Checks), err)
 	}

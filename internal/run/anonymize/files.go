@@ -19,7 +19,7 @@ import (
 // PrivateDir returns the directory beside a bundle for what must not be published, such as the logs of other programs.
 func PrivateDir(bundleDir string) string { return filepath.Clean(bundleDir) + "-logs" }
 
-var jsonFace = report.Face{File: report.JSONFile, Render: func(r *report.Report) ([]byte, error) {
+var jsonFormat = report.Format{File: report.JSONFile, Render: func(r *report.Report) ([]byte, error) {
 	data, err := json.MarshalIndent(r, "", "  ")
 	return append(data, '\n'), err
 }}
@@ -29,7 +29,7 @@ func writeFiles(dir string, r *report.Report, inputs map[string][]byte, out io.W
 	if problems := r.Problems(); len(problems) > 0 {
 		return fmt.Errorf("the anonymized report is inconsistent: %w", problems[0])
 	}
-	written, err := r.WriteFaces(dir, append(slices.Clip(report.Faces), jsonFace)...)
+	written, err := r.WriteFormats(dir, append(report.DefaultFormats(), jsonFormat)...)
 	if err != nil {
 		return err
 	}

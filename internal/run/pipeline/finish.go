@@ -41,7 +41,7 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report, internalError b
 		paths, err = folder.Finish(r)
 	}
 	if o.Metrics != "" {
-		_, writeErr := r.WriteFaces(filepath.Dir(o.Metrics), report.MetricsAs(filepath.Base(o.Metrics)))
+		_, writeErr := r.WriteFormats(filepath.Dir(o.Metrics), report.FormatNamed(report.MetricsFormat).As(filepath.Base(o.Metrics)))
 		err = errors.Join(err, writeErr)
 	}
 	if o.OnReport != nil && err == nil {

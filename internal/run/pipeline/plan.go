@@ -67,7 +67,9 @@ func NewPlan(c Config) (*Plan, error) {
 	}
 	err := readErr
 	if err == nil && p.ReportDir != "" {
-		err = report.CheckFolder(p.ReportDir)
+		if err = report.CheckFolder(p.ReportDir); err != nil {
+			err = fmt.Errorf("%w; choose another with --report-dir", err)
+		}
 	}
 	return p, err
 }

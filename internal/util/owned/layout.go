@@ -6,7 +6,7 @@ import "path"
 // releases wrote no RecordFile, and CI artifact stores drop hidden files.
 type Layout map[string]*Kind
 
-// The layouts of output directories.
+// The layouts of output directories. A new file needs no entry: without its checksum, it is left alone like any other program's.
 var (
 	Reports = Layout{
 		"report.json": JSON, "report.html": Page, "report.md": Markdown, "report.yaml": YAML, "junit_01.xml": JUnit,
