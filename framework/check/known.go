@@ -19,9 +19,23 @@ func KnownBug(id spec.ID, f bug.Facts) bool {
 	})
 }
 
-// KnownToBreak reports whether a known deviation expects the running check to fail requirement id.
+// DescribedBug is like KnownBug, but ignores an entry that lists the running check. Such an entry accepts any failure, so it
+// does not say what the bug is, and the check must find that out as it would without the entry.
+func DescribedBug(id spec.ID, f bug.Facts) bool {
+	return isDescribed(func(k *bug.Known, check string) bool {
+		return k.Accepts(&bug.Case{Facts: f, Check: check, Requirement: id})
+	})
+}
+
+// KnownToBreak reports whether a known deviation that does not just list the running check expects it to fail requirement id.
 func KnownToBreak(id spec.ID) bool {
-	return current != nil && slices.ContainsFunc(harness.Active.KnownBugs, func(k bug.Known) bool { return k.Names(id) && k.AppliesTo(current.declared.Name) })
+	return isDescribed(func(k *bug.Known, check string) bool { return k.Names(id) && k.AppliesTo(check) })
+}
+
+func isDescribed(by func(k *bug.Known, check string) bool) bool {
+	return current != nil && slices.ContainsFunc(harness.Active.KnownBugs, func(k bug.Known) bool {
+		return !k.Lists(current.declared.Name) && by(&k, current.declared.Name)
+	})
 }
 
 // onlyKnownFailures reports whether known deviations accept every failed case of the running assertion, so that its wait can end early.

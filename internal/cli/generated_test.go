@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
@@ -301,5 +302,47 @@ func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testin
 		if !broken[want] || broken[spec.ProxyEndpointRemoved] != (want == spec.ProxyEndpointRemoved) {
 			t.Errorf("%s breaks %v", fault, broken)
 		}
+	}
+}
+
+func TestAProbeThatPodsAnsweredIsNeverUnreachable(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	for _, faults := range []string{"no-affinity,balanced-unevenly,outside-far-node-port", "external-local-ignored-on-third-port"} {
+		r, _ := runOnReference(t, "--fault", faults, "--focus", "proxy-affinity-client-ip-9,proxy-external-local-node-endpoints-5")
+		unreachable := func(id spec.ID) bool { return strings.HasSuffix(string(id), "-reachable") }
+		for _, c := range r.Checks {
+			for _, o := range c.Outcomes {
+				for _, f := range o.Facts(false) {
+					if o.State == verdict.Violated && (unreachable(o.Requirement) || unreachable(f.Breaks)) && f.Observed != bug.NoAnswer {
+						t.Errorf("%s: %s fails with %+v", faults, o.Requirement, f)
+					}
+				}
+			}
+		}
+		if r.ExitCode() != report.ExitNonConformant {
+			t.Errorf("%s: exit code %d", faults, r.ExitCode())
+		}
+	}
+}
+
+func TestABaselineDoesNotChangeWhichRequirementsFail(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	const run = "run --seed 1 --fault affinity-to-lost-endpoint --focus proxy-affinity-client-ip-9,proxy-affinity-client-ip-11 --report-dir "
+	dir := t.TempDir()
+	expectExit(t, dir, 1, run+"first")
+	expectExit(t, dir, 0, "report baseline first --update known.yaml")
+	expectExit(t, dir, 0, run+"second --expectations known.yaml --run-listed")
+	var failed [][]spec.ID
+	for _, name := range []string{"first", "second"} {
+		r, err := report.Open(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		failed = append(failed, violatedRequirements(r))
+	}
+	if !slices.Equal(failed[0], failed[1]) {
+		t.Errorf("%v fail without the baseline, and %v with it", failed[0], failed[1])
 	}
 }

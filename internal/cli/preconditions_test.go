@@ -5,13 +5,17 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
+	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
 func TestARangeThatAllocatesNothingIsNotReportedAsANamingBug(t *testing.T) {
@@ -51,4 +55,30 @@ func TestALateEndpointsObjectDoesNotChangeTheResultOfMirroring(t *testing.T) {
 		t.Errorf("exit code %d after %d reads\n%s%s", code, reads.Load(), stdout, stderr)
 	}
 	expectExit(t, t.TempDir(), 1, run+" --fault mirror-after-selector-missing")
+}
+
+func TestACheckEndsAtABrokenPrecondition(t *testing.T) {
+	t.Parallel()
+	const writes = "alloc-unique-9"
+	for _, c := range effort.Cases([]struct{ fault, focus string }{
+		{"health-check-never", "api-health-check-node-port-in-use-1"},
+		{"dry-run-stores-change", writes},
+		{"dry-run-stores-new", "api-warning-headless-ignored-1"},
+		{"dry-run-deletes", writes},
+	}) {
+		r, _ := runOnReference(t, "--fault", c.fault, "--focus", c.focus)
+		breaks := fault.All()[slices.IndexFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == c.fault })].Breaks
+		failed := violatedRequirements(r)
+		if r.ExitCode() != report.ExitNonConformant || slices.ContainsFunc(failed, func(id spec.ID) bool { return !slices.Contains(breaks, id) }) {
+			t.Errorf("%s: exit code %d, and failed requirements %v", c.fault, r.ExitCode(), failed)
+		}
+	}
+}
+
+func TestABrokenPreconditionThatIsSkippedLeavesTheCheckInconclusive(t *testing.T) {
+	t.Parallel()
+	r, _ := runOnReference(t, "--fault", "health-check-never", "--focus", "api-health-check-node-port-in-use-1", "--skip", "api-health-check-node-port-assigned")
+	if failed := violatedRequirements(r); len(failed) > 0 || r.ExitCode() != report.ExitUnknown {
+		t.Errorf("exit code %d, and failed requirements %v", r.ExitCode(), failed)
+	}
 }

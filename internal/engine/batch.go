@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // batchMember is one of several scenarios that run side by side. They all move to their next state together, so one wait for the proxies serves all.
@@ -133,17 +134,15 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 func (st *Stage) awaitTrials(ctx context.Context, what string, trials []probeTrial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	failed := st.alreadyFailedMusts()
-	repeats := func(t *probeTrial, id spec.ID) bool {
-		return !t.isControl && (failed.requirementRepeatedBy(t.probe, id) != "" || st.isTolerated(id))
-	}
-	if !slices.ContainsFunc(trials, func(t probeTrial) bool {
-		return slices.ContainsFunc(t.requirements, func(id spec.ID) bool { return t.isKnownToBreak(id) || repeats(&t, id) })
-	}) {
+	repeats := func(id spec.ID) bool { return failed.repeats(id) || st.isTolerated(id) }
+	mayBeKnown := func(id spec.ID) bool { return repeats(id) || check.KnownToBreak(id) || check.KnownBug(id, bug.Facts{}) }
+	if !slices.ContainsFunc(trials, func(t probeTrial) bool { return !t.isControl && slices.ContainsFunc(t.requirements, mayBeKnown) }) {
 		return st.net.Await(ctx, what, st.convergenceTimeout, casesOf(trials)...)
 	}
 	return st.net.AwaitUnless(ctx, what, st.convergenceTimeout, func(i int, o check.Observation) bool {
-		t := &trials[i]
-		return repeats(t, t.brokenRequirement(o.Outcomes)) || t.showsKnownBug(o)
+		id := trials[i].brokenRequirement(o.Outcomes)
+		o.Case.Facts.Breaks = id
+		return !trials[i].isControl && id != "" && (repeats(id) || check.KnownBug(id, o.Case.Facts))
 	}, casesOf(trials)...)
 }
 

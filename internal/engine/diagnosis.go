@@ -43,7 +43,7 @@ func (c *failureCause) explains(f *finding, allServicesUnderTest bool) bool {
 	case c.requirementLevel() < f.requirementLevel() || f.isKnownDeviation():
 		return false
 	case c.knownDeviation:
-		return check.KnownBug(c.requirement, f.reportedCase.Facts)
+		return check.DescribedBug(c.requirement, f.reportedCase.Facts)
 	case c.isControl:
 		return c.isControlOf(f)
 	case f.isControl:
@@ -51,7 +51,8 @@ func (c *failureCause) explains(f *finding, allServicesUnderTest bool) bool {
 	}
 	sameStep := allServicesUnderTest && first.scenarioObjects == f.scenarioObjects && len(first.scenario.States) == len(f.scenario.States)
 	losesSessionsAnyway := c.dependsOnPinnedBackend && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
-	return bug.Same(first.requirement, f.requirement, first.phaseIndex() < f.phaseIndex() || sameStep || losesSessionsAnyway)
+	persists := first.phaseIndex() < f.phaseIndex() && first.hasSymptomOf(f)
+	return bug.Same(first.requirement, f.requirement, persists || sameStep || losesSessionsAnyway)
 }
 
 // isControlOf reports whether c is the failure of a control: a plain Service that must work for the probe of f to be meaningful.
@@ -60,16 +61,12 @@ func (c *failureCause) isControlOf(f *finding) bool {
 }
 
 // groupByCause assigns each failed probe to a cause. It calls shrinkAndAssign for the probes that no earlier cause explains.
-func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (finding, bool)) (causes []*failureCause) {
+func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) finding) (causes []*failureCause) {
 	for done, f := range all {
 		progress.Count(done, len(all), "failures diagnosed")
 		i := slices.IndexFunc(causes, func(c *failureCause) bool { return c.explains(&f, inHistory) })
 		if i < 0 {
-			named, hasRequirement := shrinkAndAssign(f)
-			if !hasRequirement {
-				check.Record("only an external IP deviates from "+string(f.requirement), "%s", named.message)
-				continue
-			}
+			named := shrinkAndAssign(f)
 			i, causes = len(causes), append(causes, &failureCause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
 			if facts := named.reportedCase.Facts; bug.Level(facts.Breaks) > bug.Level(f.reportedCase.Facts.Breaks) { // shrinking met a worse bug
 				causes[i].failedProbes = []bug.Facts{facts}
@@ -127,7 +124,7 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	slices.SortStableFunc(all, func(a, b finding) int {
 		return cmp.Or(b.requirementLevel()-a.requirementLevel(), a.phaseIndex()-b.phaseIndex(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
 	})
-	for _, c := range mergeCauses(groupByCause(all, st.runsHistories, func(f finding) (finding, bool) { return d.shrinkAndAssign(ctx, f) })) {
+	for _, c := range mergeCauses(groupByCause(all, st.runsHistories, func(f finding) finding { return d.shrinkAndAssign(ctx, f) })) {
 		c.reportedCase.Shrunk = !slices.Contains(c.failedProbes, c.reportedCase.Facts)
 		c.reportedCase.Similar = slices.DeleteFunc(c.failedProbes, func(f bug.Facts) bool { return f == c.reportedCase.Facts })
 		r := check.Finding{
@@ -155,23 +152,23 @@ func (st *Stage) plainServicesWork(ctx context.Context, all []finding) bool {
 	return !failedInPrimary || st.controlFamilies != "4" && st.awaitProxySync(ctx, "4") && !st.awaitProxySync(ctx, st.controlFamilies)
 }
 
-// shrinkAndAssign shrinks a finding, if shrinking is enabled, and chooses its requirement. It returns false if no requirement covers the probe.
-func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding) (finding, bool) {
+// shrinkAndAssign shrinks a finding, if shrinking is enabled, and chooses its requirement.
+func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding) finding {
 	ginkgo.GinkgoHelper()
 	f := originalFinding
-	if !d.deadline.IsZero() && !f.isTimed() && !f.isControl && !f.isKnownDeviation() && d.repeatedRequirement(&f) == "" {
+	if !d.deadline.IsZero() && !f.isTimed() && !f.isControl && !f.isKnownDeviation() && !d.isRepeat(&f) {
 		f = d.shrink(ctx, f, d.shrinkDeadline())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
 	// A probe that repeats another check's failure may have had a shorter timeout, so it proves no new bug. Report it under the already failed requirement.
-	if id := d.repeatedRequirement(&originalFinding); id != "" && !reduced && f.earlierFailedRequirement == "" {
+	if d.isRepeat(&originalFinding) && !reduced && f.earlierFailedRequirement == "" {
 		f = originalFinding
-		f.earlierFailedRequirement = id
+		f.earlierFailedRequirement = f.requirement
 		f.addNote("the scenario was not reduced, because this requirement has already failed")
 	}
-	f, hasRequirement := d.assignRequirement(f)
-	if hasRequirement && reduced && !f.isKnownDeviation() {
+	f.requirement = d.requirementToReport(&f)
+	if reduced && !f.isKnownDeviation() {
 		d.shareTrigger(&f)
 	}
-	return f, hasRequirement
+	return f
 }

@@ -28,9 +28,9 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 		for i := range c.probes {
 			c.probes[i].scenario, c.probes[i].reportedCase.Facts = coverage.PlainIn("4", false), bug.Facts{Observed: bug.Status(i)}
 		}
-		causes := mergeCauses(groupByCause(c.probes, false, func(f finding) (finding, bool) {
+		causes := mergeCauses(groupByCause(c.probes, false, func(f finding) finding {
 			f.reportedCase.Facts.From = "pod" // imitate shrinking, which may change the facts of a finding
-			return f, true
+			return f
 		}))
 		if !slices.EqualFunc(causes, c.want, func(c *failureCause, id spec.ID) bool { return c.requirement == id }) {
 			t.Errorf("%s: %d causes, want %v", name, len(causes), c.want)

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 
@@ -18,7 +17,7 @@ import (
 // finding is a failed probe, with its scenario cut down to end in that one probe.
 type finding struct {
 	scenario scenario.Scenario
-	// requirement is at first the requirement that the probe broke. diagnosis.assignRequirement may replace it with a more specific one.
+	// requirement is at first the requirement that the probe broke. diagnosis.requirementToReport may replace it with a more specific one.
 	requirement  spec.ID
 	message      string
 	isControl    bool         // the probe went to a plain Service that only shows whether the proxies have caught up
@@ -55,24 +54,28 @@ func (st *Stage) requirementChooser() *naming.Check {
 	}
 }
 
-// assignRequirement returns f with the requirement to report f under, or false if no requirement covers the failed probe.
-func (d *diagnosis) assignRequirement(f finding) (finding, bool) {
-	id := d.requirementChooser().Name(naming.Failure{
-		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.isControl, Repeats: f.earlierFailedRequirement,
-		LostAffinity: f.reportedCase.Facts.Observed == bug.AffinityLost,
+// requirementToReport returns the requirement to report f under.
+func (d *diagnosis) requirementToReport(f *finding) spec.ID {
+	facts := f.reportedCase.Facts
+	return d.requirementChooser().Name(naming.Failure{
+		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Control: f.isControl, Repeats: f.earlierFailedRequirement,
+		Unanswered: f.unanswered, Reached: facts.Observed != bug.NoAnswer && facts.Observed != bug.BrokenConnection, Evident: facts.Evident(),
 	})
-	f.requirement = cmp.Or(id, f.requirement)
-	return f, id != ""
 }
 
-// isKnownDeviation reports whether a finding, without shrinking, would be reported as a known deviation of the implementation.
+// isKnownDeviation reports whether a known deviation describes the finding as it is, so that it need not be shrunk.
 func (f *finding) isKnownDeviation() bool {
-	return check.KnownBug(naming.OutsideCore(lastProbe(f.scenario), f.requirement), f.reportedCase.Facts)
+	return check.DescribedBug(f.requirement, f.reportedCase.Facts)
 }
 
 // showsNoEndpoints reports whether the proxy acted as if the Service had no endpoints: nothing answered, or the health check gave 503.
 func (f *finding) showsNoEndpoints() bool {
 	return f.reportedCase.Facts.Observed == bug.NoAnswer || f.reportedCase.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
+}
+
+// hasSymptomOf reports whether two findings have the same kind of wrong result.
+func (f *finding) hasSymptomOf(other *finding) bool {
+	return f.reportedCase.Facts.Observed == other.reportedCase.Facts.Observed || f.showsNoEndpoints() && other.showsNoEndpoints()
 }
 
 // isTimed reports whether f is too slow to shrink, because each attempt would wait for dozens of affinity timeouts.

@@ -9,7 +9,6 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
-	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -28,23 +27,14 @@ func (st *Stage) alreadyFailedMusts() failedMustIDs {
 // several Services share. Only shrinking shows which setting is at fault.
 var genericRequirements = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared}
 
-// requirementRepeatedBy returns the requirement to report the failed probe p under, if another check has already failed both that requirement and
-// broken. Otherwise it returns "". It also returns "" for a known deviation, and for genericRequirements, which rerunWithoutTriggers handles.
-func (failed failedMustIDs) requirementRepeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
-	if len(failed) == 0 || broken == "" || slices.Contains(genericRequirements, broken) || check.KnownToBreak(naming.OutsideCore(p, broken)) {
-		return ""
-	}
-	if id := naming.OutsideCore(p, broken); slices.Contains(failed, id) && slices.Contains(failed, broken) {
-		return id
-	}
-	return ""
+// repeats reports whether another check has already failed requirement id. It returns false for a known deviation, and for
+// genericRequirements, which rerunWithoutTriggers handles.
+func (failed failedMustIDs) repeats(id spec.ID) bool {
+	return slices.Contains(failed, id) && !slices.Contains(genericRequirements, id) && !check.KnownToBreak(id)
 }
 
-func (d *diagnosis) repeatedRequirement(f *finding) spec.ID {
-	if f.isControl {
-		return ""
-	}
-	return d.alreadyFailedMusts().requirementRepeatedBy(lastProbe(f.scenario), f.requirement)
+func (d *diagnosis) isRepeat(f *finding) bool {
+	return !f.isControl && d.alreadyFailedMusts().repeats(f.requirement)
 }
 
 // shareTrigger publishes the settings that provoke a fully shrunk finding, so that later findings of any check can be compared with them.

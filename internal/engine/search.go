@@ -18,7 +18,6 @@ import (
 	"github.com/service-conformance/conformance/internal/model/novelty"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
-	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -199,9 +198,9 @@ func (st *Stage) runRound(ctx context.Context, histories []scenario.Scenario, is
 		return failed
 	}
 	worst := slices.MaxFunc(all, func(a, b finding) int { return a.requirementLevel() - b.requirementLevel() })
-	if id := naming.OutsideCore(lastProbe(worst.scenario), worst.requirement); id != "" {
-		st.search.Suspect(check.Finding{Requirement: id, Message: worst.message, Observations: []verdict.Case{worst.reportedCase}, Context: st.reportContextOf(&worst, nil)}, worst.history())
-	}
+	st.search.Suspect(check.Finding{
+		Requirement: worst.requirement, Message: worst.message, Observations: []verdict.Case{worst.reportedCase}, Context: st.reportContextOf(&worst, nil),
+	}, worst.history())
 	mode := st.stageMode
 	st.isReplaying = !isNew
 	st.diagnose(ctx, all)

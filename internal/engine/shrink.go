@@ -71,7 +71,7 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 	var higher *finding
 	var passingVariants []scenario.Scenario // the variants that passed since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
-		minimal = higher == nil && d.now().Before(deadline) && d.repeatedRequirement(&found) == "" && !shrinkBudgetSpent()
+		minimal = higher == nil && d.now().Before(deadline) && !d.isRepeat(&found) && !shrinkBudgetSpent()
 		if !minimal {
 			return nil
 		}

@@ -50,16 +50,6 @@ func (t *probeTrial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
 	return spec.ProxyAffinityTimeout
 }
 
-func (t *probeTrial) isKnownToBreak(id spec.ID) bool {
-	return !t.isControl && (check.KnownToBreak(id) || check.KnownToBreak(naming.OutsideCore(t.probe, id)))
-}
-
-func (t *probeTrial) showsKnownBug(o check.Observation) bool {
-	id := t.brokenRequirement(o.Outcomes)
-	o.Case.Facts.Breaks = id
-	return !t.isControl && id != "" && check.KnownBug(naming.OutsideCore(t.probe, id), o.Case.Facts)
-}
-
 func casesOf(trials []probeTrial) []check.Case {
 	cases := make([]check.Case, len(trials))
 	for i := range trials {

@@ -5,6 +5,8 @@
 package naming
 
 import (
+	"slices"
+
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
@@ -67,29 +69,31 @@ type Failure struct {
 	Reduction Reduction
 	// Unanswered means that no backend answered. Control means that the probed Service has default settings, and runs only as a baseline.
 	Unanswered, Control bool
-	// LostAffinity means that the right backends answered, but the client did not stay with one.
-	LostAffinity bool
+	// Reached means that the probe failed because of its answers, and not because any were missing.
+	Reached bool
+	// Evident is the requirement that those answers violate whatever the scenario's steps were, if there is one.
+	Evident spec.ID
 	// Repeats, if set, is the requirement of an earlier failure that this one repeats, for example because this scenario passes without the settings that caused it.
 	Repeats spec.ID
 }
 
-// Name returns the requirement under which to report f. The result has the same level as f.Broken, and satisfies CanTest if f.Broken does. It is empty
-// only if a probe of an external IP would be reported under a SHOULD of the core profile, in which external IPs are optional (see OutsideCore).
+// Name returns the requirement under which to report f. The result has the same level as f.Broken, and satisfies CanTest if f.Broken does.
+// An address that was reached is never reported as unreachable.
 func (c *Check) Name(f Failure) spec.ID {
-	allowed := func(id spec.ID) bool {
-		return id != "" && levelOf(id) == levelOf(f.Broken) && (id == f.Broken || c.CanTest(id))
-	}
-	name, e := f.Broken, newEvidence(c, f)
-	for _, r := range e.requirementCandidates() {
-		if r.applies && allowed(r.requirement) {
-			name = r.requirement
-			break
+	for _, r := range newEvidence(c, f).requirementCandidates() {
+		switch id := r.requirement; {
+		case !r.applies, id == "", levelOf(id) != levelOf(f.Broken), f.Reached && slices.Contains(reachability, id):
+		case id == f.Broken || c.CanTest(id):
+			return id
 		}
 	}
-	if id := OutsideCore(e.probe, name); f.Repeats == "" && (id == "" || allowed(id)) {
-		return id
-	}
-	return name
+	return f.Broken
+}
+
+// reachability lists the requirements that say only that an address answers.
+var reachability = []spec.ID{
+	spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable,
+	spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster,
 }
 
 func levelOf(id spec.ID) spec.Level { return spec.Default().Get(id).Level }
@@ -100,23 +104,6 @@ func clientReachabilityRequirement(p scenario.Probe) spec.ID {
 		return spec.ProxyLoadBalancerFromCluster
 	}
 	return reachabilityRequirement(p)
-}
-
-// OutsideCore keeps failures on optional kinds of address from counting against the core profile. On an external IP, a core MUST becomes
-// ProxyExternalIPReachable, and a core SHOULD, which has no counterpart, becomes "". Likewise, a Service that is recreated or inherits addresses
-// violates a core requirement only if it fails on its cluster IP. In all other cases, the requirement is returned unchanged.
-func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
-	switch {
-	case p.Wire != "" && broken == oracle.WireRequirements[p.Wire]: // these requirements apply to every kind of address
-		return broken
-	case p.To != scenario.ToClusterIP && !p.Former && AboutLifecycle(broken):
-		return clientReachabilityRequirement(p)
-	case p.To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:
-		return broken
-	case levelOf(broken) == spec.Must:
-		return spec.ProxyExternalIPReachable
-	}
-	return ""
 }
 
 // AboutLifecycle reports whether a requirement is about deletion or recreation.

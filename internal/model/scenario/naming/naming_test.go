@@ -10,8 +10,6 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 )
 
-func isMust(id spec.ID) bool { return levelOf(id) == spec.Must }
-
 // A Failure's Scenario and Reduction depend on the time left for shrinking, and Repeats depends on the order of checks. None may change the reported level.
 func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 	random, all := rand.New(rand.NewPCG(1, 0)), slices.Concat(Diagnosable, OfHistories)
@@ -31,14 +29,17 @@ func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 				unclaimed := spec.Default().Get(anyID()).Feature
 				c := Check{History: oneIn(3), Plan: oneIn(3), Updated: anyID(), Plain: anyID(), CanTest: func(id spec.ID) bool { return spec.Default().Get(id).Feature != unclaimed }}
 				f := Failure{Scenario: s, Broken: broken, Reduction: Reduction(random.IntN(4)), Unanswered: oneIn(2), Control: oneIn(8)}
+				f.Reached, f.Evident = !f.Unanswered && oneIn(2), anyID()
 				if oneIn(8) {
 					f.Repeats = anyID()
 				}
 				switch got := c.Name(f); {
-				case got == broken, got == "" && !isMust(broken):
+				case got == broken:
+				case f.Reached && slices.Contains(reachability, got):
+					t.Fatalf("%s becomes %s, although a pod answered: %+v", broken, got, f)
 				case got == "" || levelOf(got) != levelOf(broken) || !c.CanTest(got):
 					t.Fatalf("%s becomes %q without %s: %+v", broken, got, unclaimed, f)
-				case !f.Control && f.Repeats == "" && got != c.Updated:
+				case !f.Control && f.Repeats == "" && got != c.Updated && got != f.Evident:
 					renamed[got] = true
 				}
 			}
@@ -75,14 +76,28 @@ func TestName(t *testing.T) {
 	}
 }
 
-func TestExternalIPsCostNoCoreRequirement(t *testing.T) {
-	for _, r := range spec.Default().Requirements {
-		if got := OutsideCore(scenario.Probe{To: scenario.ToClusterIP}, r.ID); got != r.ID {
-			t.Errorf("%s on a cluster IP becomes %q", r.ID, got)
-		}
-		got := OutsideCore(scenario.Probe{To: scenario.ToExternal}, r.ID)
-		if isMust(r.ID) != (got != "" && isMust(got)) || got != "" && spec.Default().Get(got).Profile == spec.ProfileCore {
-			t.Errorf("%s on an external IP becomes %q", r.ID, got)
+func TestAnExternalIPIsUnreachableOnlyIfAnswersAreMissing(t *testing.T) {
+	const unreachable, local, recreated = spec.ProxyExternalIPReachable, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyServiceRecreated
+	service := scenario.Service{Type: "NodePort", Families: "4", Ports: []scenario.Port{{}}, External: []int{0}, ExternalLocal: true}
+	state := scenario.State{Services: []scenario.Service{service}, Probes: []scenario.Probe{{From: scenario.FromOutside, To: scenario.ToExternal}}}
+	check := Check{CanTest: func(spec.ID) bool { return true }}
+	for name, c := range map[string]struct {
+		Failure
+		want spec.ID
+	}{
+		"a remote pod answers":               {Failure{Broken: local, Reached: true, Evident: local}, local},
+		"the same, fully shrunk":             {Failure{Broken: local, Reached: true, Evident: local, Reduction: Minimal}, local},
+		"the same, after a recreation":       {Failure{Broken: recreated, Reached: true, Evident: local}, local},
+		"the same, on a shared IP":           {Failure{Broken: spec.ProxyExternalIPShared, Reached: true, Evident: local}, local},
+		"the same, only after a recreation":  {Failure{Broken: recreated, Reached: true, Evident: local, Reduction: Minimal}, recreated},
+		"one pod is never chosen":            {Failure{Broken: spec.ProxyEveryEndpointSelected, Reached: true, Reduction: Partial}, spec.ProxyEveryEndpointSelected},
+		"no answer after a recreation":       {Failure{Broken: recreated, Unanswered: true, Reduction: Minimal}, unreachable},
+		"no answer from a terminating pod":   {Failure{Broken: spec.ProxyTerminatingLocalUsed, Unanswered: true}, unreachable},
+		"only terminating pods don't answer": {Failure{Broken: spec.ProxyTerminatingLocalUsed, Unanswered: true, Reduction: Minimal}, spec.ProxyTerminatingLocalUsed},
+	} {
+		c.Scenario = scenario.Scenario{States: []scenario.State{state}}
+		if got := check.Name(c.Failure); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }
@@ -92,16 +107,16 @@ func TestLostAffinityIsBlamedOnRecreationOnlyIfShrinkingShowsIt(t *testing.T) {
 	state := scenario.State{Services: []scenario.Service{service}, Probes: []scenario.Probe{{From: scenario.FromPod, To: scenario.ToClusterIP}}}
 	check := Check{CanTest: func(spec.ID) bool { return true }}
 	for _, c := range []struct {
-		reduction    Reduction
-		lostAffinity bool
-		want         spec.ID
+		reduction Reduction
+		evident   spec.ID
+		want      spec.ID
 	}{
-		{NotShrunk, true, spec.ProxyAffinityClientIP},
-		{Partial, true, spec.ProxyAffinityClientIP},
-		{Minimal, true, spec.ProxyServiceRecreated},
-		{Partial, false, spec.ProxyServiceRecreated},
+		{NotShrunk, spec.ProxyAffinityClientIP, spec.ProxyAffinityClientIP},
+		{Partial, spec.ProxyAffinityClientIP, spec.ProxyAffinityClientIP},
+		{Minimal, spec.ProxyAffinityClientIP, spec.ProxyServiceRecreated},
+		{Partial, "", spec.ProxyServiceRecreated},
 	} {
-		f := Failure{Scenario: scenario.Scenario{States: []scenario.State{state}}, Broken: spec.ProxyServiceRecreated, Reduction: c.reduction, LostAffinity: c.lostAffinity}
+		f := Failure{Scenario: scenario.Scenario{States: []scenario.State{state}}, Broken: spec.ProxyServiceRecreated, Reduction: c.reduction, Evident: c.evident}
 		if got := check.Name(f); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}

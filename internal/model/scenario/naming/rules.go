@@ -23,13 +23,18 @@ func candidatesIf(condition bool, rules func() []requirementCandidate) []require
 
 func (e *failureEvidence) requirementCandidates() []requirementCandidate {
 	shrunk := e.Reduction == Partial || e.isMinimal
+	// Only a fully shrunk scenario shows that a failure needs the recreation, the shared IP or the special case that it is first named after.
+	circumstantial := !e.isMinimal && (AboutLifecycle(e.Broken) || e.violatesAny(spec.ProxyExternalIPShared))
+	coreOnExternalIP := !e.isMinimal && e.probe.To == scenario.ToExternal && spec.Default().Get(e.Broken).Profile == spec.ProfileCore
 	return slices.Concat(
 		[]requirementCandidate{
 			{true, e.Repeats},
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
 			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // use the check's own requirement: other checks cover basic reachability
 			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
-			{e.LostAffinity && AboutLifecycle(e.Broken) && !e.isMinimal, spec.ProxyAffinityClientIP}, // nothing shows that a new Service would do better
+			{circumstantial, e.Evident},
+			{!e.targetsClusterIP && !e.probe.Former && AboutLifecycle(e.Broken), clientReachabilityRequirement(e.probe)},
+			{coreOnExternalIP && e.probe.Wire == "", spec.ProxyExternalIPReachable},
 		},
 		candidatesIf(shrunk && e.History, e.multiStepCandidates),
 		candidatesIf(shrunk && e.service != nil, e.serviceCandidates),
@@ -67,7 +72,7 @@ func (e *failureEvidence) serviceCandidates() []requirementCandidate {
 	// fallback is true if the proxy wrongly used a terminating endpoint, as it would under a Local policy that must not apply to this path.
 	fallback := e.isMinimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
 	policy := e.isMinimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
-	endpointUnused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.targetsClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
+	endpointUnused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.violatesAny(spec.ProxyEveryEndpointSelected)
 	general := e.violatesAny(oracle.Reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected)
 	return append([]requirementCandidate{
 		{fallback && v.InternalLocal && !v.ExternalLocal && p.From.External(), spec.ProxyInternalPolicyScope},
