@@ -22,7 +22,7 @@ func (cp *ControlPlane) noteDisturbance() {
 	if r.disturbed == "" && use.Failed && cp.workspace.Others.StuckDeletionMessage.Load() != nil {
 		r.unknown = *cp.workspace.Others.StuckDeletionMessage.Load()
 	}
-	if (r.disturbed != "" || r.unknown != "" || use.Failed && r.wrongWrite != "") && !r.confirmed {
+	if (r.disturbed != "" || r.unknown != "" || use.Failed && len(r.wronglyStored) > 0) && !r.confirmed {
 		r.failures = append(r.failures, cp.duplicateFindings()...)
 	}
 }

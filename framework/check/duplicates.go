@@ -17,7 +17,7 @@ import (
 )
 
 // duplicateTracker finds cluster IPs and node ports that the API server has allocated twice to the Services of one check.
-// A duplicate does not fail a check that passes, but it is reported if the check is inconclusive, as after traffic to that value has failed.
+// A duplicate does not fail a check that passes, but it is reported if the check is inconclusive, or if its traffic fails.
 type duplicateTracker struct {
 	holders    map[writes.Value]valueHolder
 	duplicates []duplicate

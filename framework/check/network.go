@@ -31,7 +31,7 @@ type Network struct {
 	*ControlPlane
 	nonFirstPorts         sync.Map // the set of servicePorts that are not the first port of their Service
 	reachableUDPNodePorts sync.Map // the set of client and node pairs for which a UDP node port has answered or refused
-	partlyServedPaths     sync.Map // the optional trafficPaths that work for a plain Service, but did not answer in this check
+	partlyServedPaths     sync.Map // the optional trafficPaths that did not answer in this check, although they are not known to be unserved
 	triedOptionalPaths    sync.Map // the optional trafficPaths (see optionalPaths) that have already been tested
 	plane                 candidate.DataPlane
 	virtual               bool         // the implementation is simulated, and runs on a virtual clock

@@ -206,7 +206,11 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	reached, _, _ := n.await(ctx, what, bound, controls)
 	seen, _, _ := n.await(ctx, what, bound/4, trials)
 	for i := range trials {
-		if p, _ := n.optionalPath(&trials[i]); controls[i].Want.Met(reached[i]) && !slices.ContainsFunc(seen[i], isAnsweredByPod) {
+		switch p, _ := n.optionalPath(&trials[i]); {
+		case slices.ContainsFunc(seen[i], isAnsweredByPod):
+		case !controls[i].Want.Met(reached[i]): // not even the cluster IP answers, so the path is not what is broken
+			n.partlyServedPaths.Store(p, true)
+		default:
 			harness.Learned().UnservedPaths.Store(p, true)
 			Record("optional path", "a %s does not reach a plain Service through %s over %s", p.client, p.destinationKind, p.protocol)
 		}
