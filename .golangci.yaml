@@ -384,7 +384,7 @@ linters:
       - path: internal/tier/reference/.*/faults_
         linters: [nilerr]
       # These URL paths consist of the name of a stored Service, or of constants and a parsed version.
-      - path: framework/check/repairrace\.go|internal/tier/lab/programs/(fetch|published)\.go
+      - path: internal/check/invariant/repairrace\.go|internal/tier/lab/programs/(fetch|published)\.go
         linters: [gosec]
         text: G125
       # A function that is called twice is compared with itself on purpose.

@@ -10,6 +10,8 @@ import (
 	"github.com/onsi/gomega/types"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/internal/check/describe"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -93,7 +95,7 @@ func (a *recordingAssertion) match(m types.GomegaMatcher, want bool, description
 		if failed := (&failedAssertion{a, m, want, description}); a.g.lastFailure != nil {
 			*a.g.lastFailure = failed
 		} else {
-			noteCases(failed.toCase(""))
+			state.NoteCases(failed.toCase(""))
 		}
 		m = evaluatedMatcher{m, matched, err}
 	}
@@ -127,7 +129,7 @@ func (f *failedAssertion) toCase(step string) (c verdict.Case) {
 			c = verdict.Case{Step: step, Subject: descriptionText(f.description), Observed: verdict.Observation{Text: format.Object(f.actual, 0)}}
 		}
 	}()
-	c = describeMismatch(f.actual, f.matcher, f.wantMatch)
+	c = describe.Mismatch(f.actual, f.matcher, f.wantMatch, refineMismatch)
 	c.Step = step
 	label, subject := descriptionText(f.description), f.subject
 	if subject != nil && subject.kind != "" && subject.name.format == "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -120,8 +121,8 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case !r.Met:
 		return p.outcomes, p.sent, r
 	case within > 0:
-		recordConvergence(what, p.elapsed) // p.elapsed excludes the last poll, which began after the cases had converged
-		noteProxyLatency(p.elapsed)
+		state.RecordConvergence(what, p.elapsed) // p.elapsed excludes the last poll, which began after the cases had converged
+		state.NoteProxyLatency(p.elapsed)
 	}
 	n.verifyClientsExpectingNoReply(ctx, cases)
 	n.noteServedPaths(cases)

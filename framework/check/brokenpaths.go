@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -113,7 +114,7 @@ func (n *Network) pathWorksPartly(c *Case, outcomes []candidate.Outcome) bool {
 func (n *Network) mayBeBrokenPath(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.pathStatus(c)
-	if current == nil || c.From.Balanced || n.isPodAddress(c.To) {
+	if c.From.Balanced || n.isPodAddress(c.To) {
 		return false
 	}
 	if known || (c.Want.Silent || !p.isNonFirstPort) && slices.ContainsFunc(outcomes, isAnsweredByPod) {
@@ -202,7 +203,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 	for k, i := range failed {
 		id := blamed(i)
 		works := slices.ContainsFunc(seen[k], isAnsweredByPod) && (len(pods) == 1 || allOutcomesMatch(seen[k], isAnsweredByPod))
-		if works || slices.Contains(current.requirementsUnderTest(), id) || !n.CanTest(id) {
+		if works || slices.Contains(state.UnderTest(), id) || !n.CanTest(id) {
 			continue
 		}
 		n.notePathWorks(&cases[i], false)

@@ -2,12 +2,10 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -19,27 +17,17 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Claiming limits the check to implementations that claim these features, in addition to the features of its requirements.
-func Claiming(features ...string) Option {
-	return func(d *Declaration) { d.Claiming = append(d.Claiming, features...) }
-}
-
-// isClaimed reports whether the running check may rely on a feature. The feature must be claimed and pass admission control (see usable).
-// In a traffic check, the proxy must also not ignore it.
-func isClaimed(feature string) bool {
-	return harness.Usable(feature) && (current == nil || !current.declared.Traffic || !slices.Contains(harness.Active.Unserved, feature))
-}
-
 // Claims reports whether the implementation supports an optional feature that the check uses but does not test. If so, the report records the use.
 func (cp *ControlPlane) Claims(feature string) bool {
-	if !isClaimed(feature) {
+	if !state.IsClaimed(feature) {
 		return false
 	}
-	noteFeatureUse(feature)
+	state.NoteFeatureUse(feature)
 	return true
 }
 
@@ -47,45 +35,6 @@ func (cp *ControlPlane) Claims(feature string) bool {
 // because a request with an unclaimed feature would end the whole check as not applicable.
 func (cp *ControlPlane) MayUse(options ...ServiceOption) bool {
 	return !slices.ContainsFunc(servicefield.Features(Service("trial", options...)), func(f string) bool { return !harness.Usable(f) })
-}
-
-var featureUsesLock sync.Mutex
-
-// noteFeatureUse adds an optional feature to the result's Uses, unless the running check tests that feature.
-func noteFeatureUse(feature string) {
-	if current == nil || harness.TestsFeature(current.declared, feature) {
-		return
-	}
-	featureUsesLock.Lock()
-	defer featureUsesLock.Unlock()
-	if r := &current.result; !slices.Contains(r.Uses, feature) {
-		r.Uses = append(r.Uses, feature)
-		slices.Sort(r.Uses)
-	}
-}
-
-// needClaimed ends the check as not applicable if it is about to use a feature that the implementation does not claim to support.
-func needClaimed(features []string) {
-	ginkgo.GinkgoHelper()
-	for _, f := range features {
-		// A LoadBalancer Service is allowed even if the proxy ignores load balancers, because healthCheckNodePort needs that Service type.
-		if !isClaimed(f) && (f != spec.FeatureLoadBalancer || !harness.Usable(f)) {
-			skip(verdict.UsesUnclaimed, unclaimedReason(f))
-		}
-		noteFeatureUse(f)
-	}
-}
-
-func unclaimedReason(features ...string) string {
-	for _, f := range features {
-		if why := harness.RefusedFeature(f); why != "" {
-			return fmt.Sprintf("it uses %s, which admission control rejects: %s", f, why)
-		}
-		if slices.Contains(harness.Active.Unserved, f) {
-			return fmt.Sprintf("it uses %s, which the proxy does not serve", f)
-		}
-	}
-	return fmt.Sprintf("it uses %s, which is not claimed or declared", strings.Join(features, ", "))
 }
 
 // featuresOf returns the optional features that a request needs, sorted.
@@ -123,21 +72,21 @@ func (n *Network) withoutUnclaimedFeatures(svc *corev1.Service) *corev1.Service 
 	}
 	svc = svc.DeepCopy()
 	var lost []string
-	if len(svc.Spec.ExternalIPs) > 0 && !isClaimed(spec.FeatureExternalIPs) {
+	if len(svc.Spec.ExternalIPs) > 0 && !state.IsClaimed(spec.FeatureExternalIPs) {
 		svc.Spec.ExternalIPs, lost = nil, append(lost, spec.FeatureExternalIPs)
 	}
 	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !harness.Usable(spec.FeatureLoadBalancer) {
 		svc.Spec.Type, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = corev1.ServiceTypeNodePort, nil, nil
 		lost = append(lost, spec.FeatureLoadBalancer)
 	}
-	if svc.Spec.Type == corev1.ServiceTypeNodePort && !isClaimed(spec.FeatureNodePort) {
+	if svc.Spec.Type == corev1.ServiceTypeNodePort && !state.IsClaimed(spec.FeatureNodePort) {
 		svc.Spec.Type, lost = corev1.ServiceTypeClusterIP, append(lost, spec.FeatureNodePort)
 	}
-	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !isClaimed(spec.FeatureNodePort) {
+	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !state.IsClaimed(spec.FeatureNodePort) {
 		svc.Spec.AllocateLoadBalancerNodePorts = new(false)
 	}
 	if svc.Spec.ExternalTrafficPolicy != "" && svc.Spec.Type == corev1.ServiceTypeClusterIP && len(svc.Spec.ExternalIPs) == 0 && len(lost) > 0 {
-		skip(verdict.UsesUnclaimed, unclaimedReason(lost...))
+		state.Skip(verdict.UsesUnclaimed, state.UnclaimedReason(lost...))
 	}
 	return svc
 }
@@ -158,7 +107,7 @@ func (n *Network) noteFeatureAddresses(feature string, addresses ...string) {
 
 // unclaimedPrerequisite returns the feature (such as UDP) or declared behavior (such as hairpin) that case c needs and the implementation lacks, or "".
 func (n *Network) unclaimedPrerequisite(c *Case) string {
-	if i := slices.IndexFunc(n.featuresOfCase(c), func(f string) bool { return !isClaimed(f) }); i >= 0 {
+	if i := slices.IndexFunc(n.featuresOfCase(c), func(f string) bool { return !state.IsClaimed(f) }); i >= 0 {
 		return n.featuresOfCase(c)[i]
 	}
 	switch {
@@ -206,11 +155,7 @@ func (n *Network) featureSetsOfFailedCases(cases []Case, outcomes [][]candidate.
 		if cases[i].Want.Met(outcomes[i]) {
 			continue
 		}
-		used := n.featuresOfCase(&cases[i])
-		if current != nil {
-			used = append(used, current.declared.Claiming...)
-			used = append(used, slices.DeleteFunc(slices.Clone(current.result.Uses), isPathFeature)...)
-		}
+		used := slices.Concat(n.featuresOfCase(&cases[i]), n.declared.Claiming, slices.DeleteFunc(state.FeaturesUsed(), isPathFeature))
 		slices.Sort(used)
 		used = slices.Compact(used)
 		if !slices.ContainsFunc(kinds, func(k []string) bool { return slices.Equal(k, used) }) {
@@ -284,4 +229,29 @@ func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidat
 		return FromPod(clients[0])
 	}
 	return n.ClientPod(ctx, client.Node)
+}
+
+// CanTest reports whether the requirements apply to the implementation, and the environment can test them.
+func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return harness.Active.CanTest(ids...) }
+
+// CanRelyOn is like CanTest, except that the core profile need not be claimed. An implementation that claims only its own part,
+// such as load balancers, runs in a cluster that provides the rest.
+func (cp *ControlPlane) CanRelyOn(ids ...spec.ID) bool {
+	withCore := harness.Active
+	if harness.Active.Profiles != nil {
+		withCore.Profiles = append(slices.Clip(harness.Active.Profiles), spec.ProfileCore)
+	}
+	return withCore.CanTest(ids...)
+}
+
+// NeedClaimed ends the check as not applicable unless the implementation claims the features of the requirements.
+func NeedClaimed(ids ...spec.ID) {
+	ginkgo.GinkgoHelper()
+	for _, id := range ids {
+		if feature := spec.Default().Get(id).Feature; !state.IsClaimed(feature) {
+			state.Skip(verdict.UsesUnclaimed, state.UnclaimedReason(feature))
+		} else if spec.IsOptional(feature) {
+			state.NoteFeatureUse(feature)
+		}
+	}
 }

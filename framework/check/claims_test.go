@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/workspace"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/environment"
@@ -128,7 +129,7 @@ func TestCasesWithinClaims(t *testing.T) {
 func TestARefusedFeatureIsNotClaimed(t *testing.T) {
 	harness.Active.Admission = &environment.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
 	defer func() { harness.Active.Admission = nil }()
-	if isClaimed(spec.FeatureExternalIPs) || !isClaimed(spec.FeatureNodePort) {
+	if state.IsClaimed(spec.FeatureExternalIPs) || !state.IsClaimed(spec.FeatureNodePort) {
 		t.Error("what is refused counts as claimed, or what is not does not")
 	}
 	d := Declaration{Requirements: []spec.ID{spec.ProxyExternalIPReachable}}

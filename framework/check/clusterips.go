@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/big"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/invariant"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -143,7 +146,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 			To(gomega.BeTrue(), "a Service owns %s, which was released and reallocated", ip)
 	})
 	if unmet != "" {
-		recordFailureAndContinue(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet, Observations: cases})
+		state.FailAndContinue(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet, Observations: cases})
 		return
 	}
 	ShownFree()
@@ -151,7 +154,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 
 // ShownFree marks spec.AllocFreedStaysFree as passed. Call it after seeing that a released address was allocated to another Service.
 func ShownFree() {
-	note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, spec.AllocFreedStaysFree) })
+	state.Pass(spec.AllocFreedStaysFree)
 }
 
 // ownerListingTimeout is how long an address may be allocated before its Service shows up in a list.
@@ -164,5 +167,31 @@ func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
 		As("a Service whose create was rejected").Expected("404 NotFound").Got(a).
 			AssertAbout(spec.AllocRefusedCreateLeaksNothing, fmt.Sprintf("a rejected Service must not be stored\nexpected 404 NotFound\nobserved %s", a))
 		cp.Delete(ctx, name)
+	}
+}
+
+// RaceRepairLoop runs a test of whether kube-apiserver's repair loop releases a cluster IP that an update has just allocated. It runs the callback twice, with
+// n cluster IPs to request in total. The first call gets static-band addresses, so that a server with this bug fails before it can endanger other Services. The
+// second call gets empty strings, which request dynamic allocation.
+func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFamily, n int, test func(ctx context.Context, requests []string)) {
+	ginkgo.GinkgoHelper()
+	var static []string
+	if len(cp.workspace.Lease.ServiceCIDRs()) > 0 {
+		for _, ip := range cp.FreeClusterIPs(ctx, family, n/3) {
+			if bands := BandsOf(cp.configuredCIDR(family)); bands.InStatic(ip) {
+				static = append(static, ip.String())
+			}
+		}
+	}
+	test(invariant.WithoutDelay(ctx), static)
+	test(invariant.WithoutDelay(ctx), make([]string, n-len(static)))
+}
+
+// AwaitNextSecond waits until the second in which a Service was created has passed, so that the next write is not delayed (see invariant.WithoutDelay).
+func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service) {
+	if !cp.Simulated() {
+		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.workspace.Config.Host+cp.Path(svc.Name), nil)
+		Must(err)
+		cp.invariants.AwaitNextSecond(svc, get)
 	}
 }

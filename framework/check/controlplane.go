@@ -20,6 +20,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/invariant"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/check/workspace"
 	"github.com/service-conformance/conformance/internal/contract"
@@ -33,19 +35,17 @@ import (
 // The request methods (Create, Get, Patch …) return the server's Response, be it success or refusal. They abort the
 // check as unknown when there is no response. All methods are safe for concurrent use.
 type ControlPlane struct {
+	session     *state.Session
 	workspace   *workspace.Workspace
 	description candidate.Description
 	declared    *Declaration
 	log         *history.Log
-	model       recap.Model // of the log
-	invariants  *invariants
-	server      string        // which of several API servers this is; empty for the first
-	serial      *atomic.Int64 // of names
+	invariants  *invariant.Monitor
+	server      string // which of several API servers this is; empty for the first
 	bulk        bulkNamespace
 
 	mu     sync.Mutex // guards random
 	random *rand.Rand
-	drew   atomic.Bool // the check has used random
 
 	chosePorts  atomic.Bool // FreeNodePorts has been called
 	dryRunsLeak atomic.Bool // a dry run has left its node port allocated
@@ -57,13 +57,14 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	if err != nil {
 		return nil, err
 	}
+	s := &state.Session{Workspace: w, Log: &history.Log{Traffic: d.Traffic, Timeline: d.Timeline}}
+	s.Log.BeforeForgetting = func(h history.History) { s.Model.At(h, func(*recap.Cluster) {}) }
 	cp := &ControlPlane{
-		workspace: w, description: *what, declared: d, random: seeded(checkid.Of(d.Name) + cidr),
-		log: &history.Log{Traffic: d.Traffic, Timeline: d.Timeline}, serial: &atomic.Int64{},
+		session: s, workspace: w, log: s.Log, invariants: invariant.New(w, s.Log, d, what),
+		description: *what, declared: d, random: harness.Seeded(checkid.Of(d.Name) + cidr),
 	}
-	cp.log.BeforeForgetting = func(h history.History) { cp.model.At(h, func(*recap.Cluster) {}) }
-	cp.invariants = newInvariants(cp, what)
-	hooks := workspace.Hooks{Attempted: cp.recording, Blocked: current.withhold}
+	s.Invariants = cp.invariants
+	hooks := workspace.Hooks{Attempted: cp.recording, Blocked: state.Withholder()}
 	if !d.Traffic {
 		hooks.Allowed = func(t http.RoundTripper) http.RoundTripper { return changeWatcher{t} }
 	}
@@ -141,7 +142,7 @@ func (cp *ControlPlane) Client() apiclient.Interface { return cp.workspace.Clien
 
 // Rand is a source of random numbers that depends on the run's seed and the check. It is not safe for concurrent use.
 func (cp *ControlPlane) Rand() *rand.Rand {
-	cp.drew.Store(true)
+	cp.session.Drew.Store(true)
 	return cp.random
 }
 
@@ -158,7 +159,7 @@ func (cp *ControlPlane) NewNamespace(ctx context.Context) string {
 
 // Name returns a name that no other object of the check has.
 func (cp *ControlPlane) Name(prefix string) string {
-	return fmt.Sprintf("%s-%d", prefix, cp.serial.Add(1))
+	return fmt.Sprintf("%s-%d", prefix, cp.session.Names.Add(1))
 }
 
 // Restart kills the API server and starts it again on the same storage (capability restart-control-plane), with other ranges if some are named.
@@ -171,7 +172,7 @@ func (cp *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefi
 		err = own.Restart(ctx, serviceCIDRs...)
 	}
 	if candidate.IsUnavailable(err) {
-		cannot(err)
+		state.EndUnavailable(err)
 	}
 	Must(err)
 	if t, ok := cp.workspace.Config.Transport.(*http.Transport); ok {
@@ -184,7 +185,7 @@ func (cp *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefi
 func (cp *ControlPlane) ArrangeIPAddress(ctx context.Context, address *networkingv1.IPAddress) error {
 	if store, ok := cp.workspace.Lease.(contract.IPAddressStore); ok && ctx.Err() == nil {
 		cp.log.Obstruct(history.TooManyRequests)
-		cp.invariants.bands.rangesChanged.Store(true)
+		cp.invariants.NoteRangesChanged()
 		return store.StoreIPAddress(address)
 	}
 	_, err := insist.Create(ctx, cp.workspace.Client.NetworkingV1().IPAddresses(), address)
@@ -223,15 +224,15 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 		access, err = own.AnotherServer(ctx, gates)
 	}
 	if candidate.IsUnavailable(err) {
-		cannot(err)
+		state.EndUnavailable(err)
 	}
 	Must(err)
 	ginkgo.DeferCleanup(transport.Disconnect, access)
 	what := harness.Active.Candidate.Describe()
-	other, err := newControlPlane(&secondServerLease{cp.workspace.Lease, access}, current.declared, "another", &what)
+	other, err := newControlPlane(&secondServerLease{cp.workspace.Lease, access}, cp.declared, "another", &what)
 	Must(err)
 	other.workspace.Borrow(cp.Namespace())
-	other.log, other.serial, other.server = cp.log, cp.serial, "second API server"
+	other.session, other.log, other.server = cp.session, cp.log, "second API server"
 	other.invariants = cp.invariants
 	return other
 }

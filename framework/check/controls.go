@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/control"
 	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/contract"
@@ -212,4 +213,17 @@ func (n *Network) controlPod(ctx context.Context, from candidate.Client, protoco
 		node = n.otherNode(from)
 	}
 	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: node, AnyName: mayBePooled})
+}
+
+// verifyIngressStatus aborts the check if a load balancer IP got no response because something removed it from the Service's status.
+func (n *Network) verifyIngressStatus(ctx context.Context, unanswered []Case) {
+	ginkgo.GinkgoHelper()
+	for _, c := range unanswered {
+		lists := func(svc corev1.Service) bool {
+			return slices.ContainsFunc(svc.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) bool { return in.IP == c.To.Addr().String() })
+		}
+		if n.description.Preexisting && !c.Want.Silent && slices.Contains(n.featuresOfCase(&c), spec.FeatureLoadBalancer) && !slices.ContainsFunc(n.List(ctx), lists) {
+			Abort("something has removed %s from status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass", c.To.Addr())
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/history"
@@ -72,7 +73,7 @@ func Converge(ctx context.Context, what string, within time.Duration, assertions
 		for i := range cases {
 			cases[i].Step = "waited for: " + cases[i].Step
 		}
-		noteCases(cases...)
+		state.NoteCases(cases...)
 		ginkgo.Fail(unmet)
 	}
 }
@@ -92,8 +93,8 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		last, samples = nil, samples+1
 		assertions(&recordingGomega{g, &last})
 	}, limit)
-	if n != nil && n.mayStopAtKnownFailure(within) {
-		w.Known = func() bool { return last != nil && onlyKnownFailures(last.toCase(what)) }
+	if n != nil && state.MayStopAtKnownFailure(within) {
+		w.Known = func() bool { return last != nil && state.OnlyKnownFailures(last.toCase(what)) }
 	}
 	givenUp, timedOut := transport.RetriedReadCount.Load(), BeginWait()
 	w.Extend = func(time.Duration) (more time.Duration) {
@@ -121,7 +122,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	})
 	if r.Met {
 		Asserted()
-		recordConvergence(what, r.Took)
+		state.RecordConvergence(what, r.Took)
 		return "", nil
 	}
 	timedOut(gomegatext.Plain(unmet))
@@ -147,16 +148,16 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 			for i := range cases {
 				cases[i].Waited = bound.Seconds()
 			}
-			noteCases(cases...)
+			state.NoteCases(cases...)
 			ginkgo.Fail(strings.Replace(unmet, "within "+harness.Patiently(time.Nanosecond).String(), "within "+bound.String(), 1))
 		}
 		return
 	}
 	if unmet, cases := converge(ctx, what, bound, n, assertions); unmet != "" {
-		noteCases(cases...)
+		state.NoteCases(cases...)
 		ginkgo.Fail(unmet)
 	}
-	note(func(l *ledger) { l.converged = true })
+	state.NoteConverged()
 }
 
 // controllerLatency returns how long a plain pod takes from its creation until an EndpointSlice lists it as ready. It

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"hash/fnv"
-	"math/rand/v2"
 	"path/filepath"
 	"reflect"
 	"runtime"
@@ -14,9 +12,11 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 )
 
 // defaultTimeout bounds a check that does not set its own. A check that runs into it is unknown.
@@ -78,7 +78,7 @@ func It(id spec.ID, text string, args ...any) {
 		d.Needs = append(d.Needs, r.Needs...)
 		d.Versions = append(d.Versions, r.Versions)
 	}
-	harness.Register(d, func(ctx ginkgo.SpecContext, d *Declaration, cidr string) { run(ctx, d, cidr, body) }, judge)
+	harness.Register(d, func(ctx ginkgo.SpecContext, d *Declaration, cidr string) { run(ctx, d, cidr, body) }, state.Judge)
 }
 
 // module is the path of the module that this package is of, with a slash.
@@ -94,9 +94,17 @@ func placed(in *runtime.Frame) (suite, location string) {
 	return filepath.Base(filepath.Dir(in.File)), fmt.Sprintf("%s/%s:%d", pkg, filepath.Base(in.File), in.Line)
 }
 
-// seeded returns a source of random numbers that depends only on the run's seed and the text.
-func seeded(text string) *rand.Rand {
-	hash := fnv.New64a()
-	hash.Write([]byte(text))
-	return rand.New(rand.NewPCG(uint64(ginkgo.GinkgoRandomSeed()), hash.Sum64()))
+// run runs a check with the ControlPlane or Network that its body takes.
+func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
+	countAssertions()
+	state.Run(node, d, cidr, func(lease candidate.ControlPlane, plane candidate.DataPlane, what *candidate.Description) (*state.Session, func(context.Context), error) {
+		cp, err := newControlPlane(lease, d, cidr, what)
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case d.Traffic:
+			return cp.session, func(ctx context.Context) { body.(TrafficBody)(ctx, newNetwork(cp, plane)) }, nil
+		}
+		return cp.session, func(ctx context.Context) { body.(Body)(ctx, cp) }, nil
+	})
 }

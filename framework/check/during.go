@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result/history"
 )
 
@@ -157,7 +158,7 @@ func (n *Network) sendDuringChange(ctx context.Context, send func(context.Contex
 		defer func() { close(stop); during = <-done }() // deferred, so that sending also stops if an assertion in the callback ends the check
 		change()
 	}()
-	endIfGoroutineFailed()
+	state.EndIfGoroutineFailed()
 	return append(append(outcomes, during...), send(ctx, probe)[0]...)
 }
 

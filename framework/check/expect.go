@@ -11,7 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result/history"
 )
 
@@ -124,17 +124,11 @@ func (n *Network) recordCasePassed(c *Case, outcomes []candidate.Outcome) {
 	}
 	switch {
 	case c.Decides != "":
-		note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, c.Decides) })
+		state.Pass(c.Decides)
 	case !c.Aside:
 		Asserted()
-		markSetUpFinished()
+		state.MarkSetUpFinished()
 	}
-}
-
-func recordConvergence(what string, took time.Duration) {
-	note(func(*ledger) {
-		current.result.Convergence = append(current.result.Convergence, result.Convergence{What: what, Seconds: took.Seconds()})
-	})
 }
 
 // Send sends the probes concurrently and returns the outcomes of each. A broken test client makes the check inconclusive.
@@ -193,9 +187,8 @@ func (n *Network) handleFailedCases(ctx context.Context, what string, within tim
 	n.Diagnose(ctx, destinations...)
 	unexplained := n.diagnosePaths(ctx, what, within, cases, outcomes, failed)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
-		uses := n.featureSetsOfFailedCases(cases, outcomes)
-		note(func(*ledger) { current.unmetUses = uses })
-		noteCases(n.toReportCases(what, within, relapses, cases, outcomes)...)
+		state.NoteUnmetUses(n.featureSetsOfFailedCases(cases, outcomes))
+		state.NoteCases(n.toReportCases(what, within, relapses, cases, outcomes)...)
 		ginkgo.Fail(describeFailedCases(what, within, relapses, cases, outcomes))
 	}
 	for _, i := range unexplained {
@@ -224,4 +217,14 @@ func (n *Network) Diagnose(ctx context.Context, unmet ...netip.AddrPort) {
 			Record("diagnosis of "+to.String(), "%s", text)
 		}
 	}
+}
+
+// NeedSent returns outcomes unchanged. Wrap it around an assertion that the rest of the check depends on: if none of the
+// assertion's cases could be sent, it ends the check, and all the check's requirements are reported as not tested.
+func NeedSent(outcomes [][]candidate.Outcome) [][]candidate.Outcome {
+	if len(slices.Concat(outcomes...)) == 0 {
+		ginkgo.GinkgoHelper()
+		state.EndIfUntested()
+	}
+	return outcomes
 }

@@ -741,10 +741,3 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 		})
 	}
 }
-
-func TestAFailureMessageListsOnlySomeOfManyCases(t *testing.T) {
-	got := failureMessage("a change", time.Second, 0, slices.Repeat([]string{"wrong"}, maxListedCases+60))
-	if strings.Count(got, "wrong") != maxListedCases || !strings.HasSuffix(got, "\nand 60 more") {
-		t.Errorf("got\n%s", got)
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/util/insist"
 )
 
@@ -83,7 +84,7 @@ func (n *Network) ChangeStatus(ctx context.Context, name, patch string) *corev1.
 	ginkgo.GinkgoHelper()
 	ips := ingressAddresses(patch)
 	n.noteFeatureAddresses(spec.FeatureLoadBalancer, ips...)
-	if len(ips) > 0 && !isClaimed(spec.FeatureLoadBalancer) {
+	if len(ips) > 0 && !state.IsClaimed(spec.FeatureLoadBalancer) {
 		return mustBeAccepted(n.Get(ctx, name)).Service
 	}
 	return n.patch(ctx, n.Path(name)+"/status", patch)
@@ -121,7 +122,7 @@ func (n *Network) LetGo(ctx context.Context, name string) {
 // sendRemoval sends a request that may remove a Service. A 404 on a retry means that an earlier try succeeded.
 func (n *Network) sendRemoval(ctx context.Context, method, name, contentType string, body []byte) {
 	ginkgo.GinkgoHelper()
-	markSetUpFinished()
+	state.MarkSetUpFinished()
 	if a, again := n.doWithRetries(ctx, method, n.Path(name), contentType, body); !again || a.Code != http.StatusNotFound {
 		mustBeAccepted(a)
 	}
@@ -145,6 +146,6 @@ func mustBeAccepted(a Response) Response {
 	if !a.Accepted() {
 		Abort("a setup request of the check was rejected: %s", a)
 	}
-	endIfValueLost()
+	state.EndIfValueLost()
 	return a
 }

@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/rest"
 
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/workspace"
 	"github.com/service-conformance/conformance/internal/result/history"
 )
@@ -65,7 +65,7 @@ func (h *timeoutServer) RoundTrip(q *http.Request) (*http.Response, error) {
 func networkWithServer(server http.RoundTripper) *Network {
 	w := &workspace.Workspace{HTTP: &http.Client{Transport: server}, Config: &rest.Config{Host: "http://server"}}
 	w.Borrow("ns")
-	cp := &ControlPlane{workspace: w, log: &history.Log{}, serial: &atomic.Int64{}}
+	cp := &ControlPlane{workspace: w, log: &history.Log{}, session: &state.Session{}}
 	return &Network{ControlPlane: cp, usedClusterIPs: map[string]bool{}}
 }
 

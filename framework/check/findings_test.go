@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -38,13 +39,13 @@ var _ = ginkgo.Describe("Await", func() {
 
 	declareCheck("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
-		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
+		gomega.Expect(state.MayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
 		defer func(before []bug.Known) { harness.Active.KnownBugs = before }(harness.Active.KnownBugs)
 		harness.Active.KnownBugs = []bug.Known{{Bug: bug.Bug{Requirement: spec.ProxyClusterIPReachable}}}
-		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
+		gomega.Expect(state.MayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
 		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
-		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeTrue())
-		gomega.Expect(net.mayStopAtKnownFailure(time.Minute)).To(gomega.BeFalse())
+		gomega.Expect(state.MayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeTrue())
+		gomega.Expect(state.MayStopAtKnownFailure(time.Minute)).To(gomega.BeFalse())
 	}, wantResult{verdict: result.Conformant})
 
 	declareCheck("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {

@@ -10,6 +10,7 @@ import (
 	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcribe"
@@ -17,9 +18,6 @@ import (
 )
 
 // This file adds what a check does to its history.
-
-// KeepsTimeline makes the check record which backend answered each client over time, as evidence in the report.
-func KeepsTimeline() Option { return func(d *Declaration) { d.Timeline = true } }
 
 // CommandOf formats a request to this API server as a kubectl or curl command, for checks that build their own failure message.
 func (cp *ControlPlane) CommandOf(method, path, contentType string, body []byte, options ...RequestOption) string {
@@ -46,7 +44,7 @@ func (t recordingTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 	r := history.NewRequest(q)
 	r.Server, r.Target = t.cp.server, strings.TrimPrefix(r.Target, t.prefix)
 	answered := t.cp.log.Send(r)
-	observed := t.cp.invariants.observe(q, r, t.next)
+	observed := t.cp.invariants.Observe(q, r, t.next)
 	response, err := t.next.RoundTrip(q)
 	if err != nil {
 		answered(0, nil, nil)
@@ -68,26 +66,19 @@ func (t recordingTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 
 // polled wraps an assertion that is retried for a time; see history.Log.Retrying.
 func polled(assertion func(gomega.Gomega), within time.Duration) func(gomega.Gomega) {
-	if current == nil || current.cp == nil {
+	log := state.Log()
+	if log == nil {
 		return assertion
 	}
-	attempt := current.cp.log.Retrying(within)
+	attempt := log.Retrying(within)
 	return func(g gomega.Gomega) { attempt(func() { assertion(g) }) }
-}
-
-// recorded returns the request that got the response a, or nil if the history of the running check lacks it.
-func (a Response) recorded() *history.Request {
-	if current == nil || current.cp == nil {
-		return nil
-	}
-	return current.cp.log.History().Find(a.Request, a.Code, a.Body)
 }
 
 // noteMismatch remembers which response a matcher rejected, and what it expected instead.
 func noteMismatch(actual any, message string, conditions []transcript.Condition) {
 	if a, ok := actual.(Response); ok {
 		if r := a.recorded(); r != nil {
-			current.cp.log.Add(history.Mismatch{Request: r, Message: message, Expected: conditions})
+			state.Log().Add(history.Mismatch{Request: r, Message: message, Expected: conditions})
 		}
 	}
 }
@@ -133,4 +124,20 @@ func (n *Network) recordingOf(what string, within time.Duration, c *Case, outcom
 		History: n.log.History(), Nodes: n.plane.Nodes, Time: time.Now(), What: what, Within: within,
 		Probe: c.probe(), Outcomes: outcomes, Met: c.Want.Met, MetByFew: cmp.Or(c.Want.Still, &c.Want).Met,
 	}
+}
+
+// changeWatcher is a transport that marks the set-up phase of an API check as finished at its first update, patch or deletion.
+type changeWatcher struct{ next http.RoundTripper }
+
+func (w changeWatcher) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Method != http.MethodGet && request.Method != http.MethodPost {
+		state.MarkSetUpFinished()
+	}
+	return w.next.RoundTrip(request)
+}
+
+// Unlisted runs the callback and leaves the requests that it sends out of failure reports. Use it, for example, for a cleanup.
+func (cp *ControlPlane) Unlisted(steps func()) {
+	defer cp.log.Aside()()
+	steps()
 }

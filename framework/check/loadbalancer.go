@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/insist"
@@ -30,8 +31,7 @@ import (
 func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]string) {
 	ginkgo.GinkgoHelper()
 	if n.description.Careful {
-		note(func(*ledger) { current.reason = verdict.NeedsLoadBalancer })
-		LeaveUnjudged(result.ByDisruptive, harness.ProvisionsLoadBalancerReason)
+		state.LeaveOut(verdict.NeedsLoadBalancer, result.ByDisruptive, harness.ProvisionsLoadBalancerReason)
 	}
 	if name := n.description.LoadBalancer.Class; name != "" {
 		class = &name

@@ -14,7 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/describe"
+	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/history"
+	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -194,8 +199,8 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		}
 		return more
 	}}
-	if n.mayStopAtKnownFailure(bound) {
-		w.Known = func() bool { return onlyKnownFailures(n.lookupsToReportCases(what, within, 0, lookups, got)...) }
+	if state.MayStopAtKnownFailure(bound) {
+		w.Known = func() bool { return state.OnlyKnownFailures(n.lookupsToReportCases(what, within, 0, lookups, got)...) }
 	}
 	r := n.waitUntil(ctx, w, func() bool { return ask(1) })
 	n.verifyDNSWorks(ctx, lookups, got)
@@ -205,12 +210,12 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		}
 		within += r.Limit - w.Limit
 		n.noteFailedQueries(lookups, got)
-		noteCases(n.lookupsToReportCases(what, within, r.Relapses, lookups, got)...)
-		ginkgo.Fail(failureMessage(what, within, r.Relapses, describeWrongAnswers(lookups, got)))
+		state.NoteCases(n.lookupsToReportCases(what, within, r.Relapses, lookups, got)...)
+		ginkgo.Fail(describe.Failure(what, within, r.Relapses, describeWrongAnswers(lookups, got)))
 	}
 	Asserted()
-	markSetUpFinished()
-	recordConvergence(what, r.Took)
+	state.MarkSetUpFinished()
+	state.RecordConvergence(what, r.Took)
 	return got
 }
 
@@ -277,11 +282,11 @@ func (n *Network) verifyDNSWorks(ctx context.Context, lookups []Lookup, got []ca
 	}
 	switch {
 	case queryFailed(answer):
-		Abort("control: the cluster DNS does not respond to %s: %s", control.Question, describeAnswer(answer))
+		Abort("control: the cluster DNS does not respond to %s: %s", control.Question, describe.Answer(answer))
 	case absent && answer.Said != candidate.Found:
-		Abort("control: the cluster DNS cannot resolve %s: %s", control.Question, describeAnswer(answer))
+		Abort("control: the cluster DNS cannot resolve %s: %s", control.Question, describe.Answer(answer))
 	default:
-		Record("controls", "%s resolves: %s", control.Question, describeAnswer(answer))
+		Record("controls", "%s resolves: %s", control.Question, describe.Answer(answer))
 	}
 }
 
@@ -308,25 +313,10 @@ func queryFailed(got candidate.Resolution) bool {
 func describeWrongAnswers(lookups []Lookup, got []candidate.Resolution) (lines []string) {
 	for i, l := range lookups {
 		if !l.Want.Met(l.Question, got[i]) {
-			lines = append(lines, fmt.Sprintf("%s %s: expected %s, observed %s", l.Name, l.Type, l.Want.Text, describeAnswer(got[i])))
+			lines = append(lines, fmt.Sprintf("%s %s: expected %s, observed %s", l.Name, l.Type, l.Want.Text, describe.Answer(got[i])))
 		}
 	}
 	return lines
-}
-
-func describeAnswer(got candidate.Resolution) string {
-	if got.Said != candidate.Found {
-		return strings.TrimSuffix(string(got.Said)+": "+got.Reason, ": ")
-	}
-	var texts []string
-	for i, r := range got.Records {
-		if i == 8 {
-			texts = append(texts, fmt.Sprintf("%d more", len(got.Records)-i))
-			break
-		}
-		texts = append(texts, r.String())
-	}
-	return strings.Join(texts, ", ")
 }
 
 // NameExists expects NOERROR, with or without records, if exists is true. Otherwise it expects NXDOMAIN.
@@ -381,3 +371,24 @@ func (c *cacheDetector) extraWait() time.Duration {
 	c.hasGrantedExtraWait = true
 	return min(maxCacheWait, time.Duration(c.longestTTL)*time.Second)
 }
+
+func (n *Network) lookupsToReportCases(step string, within time.Duration, relapses int, lookups []Lookup, answers []candidate.Resolution) (cases []verdict.Case) {
+	for i, l := range lookups {
+		c := verdict.Case{
+			Met: l.Want.Met(l.Question, answers[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > describe.MaxStableRelapses,
+			Subject: fmt.Sprintf("the DNS response to %s %s", l.Type, l.Name), Facts: bug.Facts{Request: string(l.Type)},
+			Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describe.Answer(answers[i])},
+		}
+		n.session.Model.At(n.log.History(), func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
+		if !c.Met {
+			c.Facts.Observed = cmp.Or(wrongResultByDNSStatus[answers[i].Said], bug.NoAnswer)
+			if l.Want.absent && answers[i].Said == candidate.Found {
+				c.Facts.Observed = bug.Unexpected
+			}
+		}
+		cases = append(cases, c)
+	}
+	return cases
+}
+
+var wrongResultByDNSStatus = map[candidate.Said]string{candidate.Found: bug.WrongValue, candidate.NoName: bug.NXDomain, candidate.NoRecords: bug.Missing}

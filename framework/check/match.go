@@ -7,14 +7,17 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega/types"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // matcher is a demand on one value: meets decides, wanted says what is demanded.
@@ -29,6 +32,9 @@ type matcher struct {
 	conditions []transcript.Condition
 }
 
+// Wanted implements describe.Worded.
+func (m *matcher) Wanted() string { return m.wanted }
+
 func (m *matcher) Match(actual any) (ok bool, err error) {
 	ok, m.seen, err = m.meets(actual)
 	return ok, err
@@ -37,7 +43,7 @@ func (m *matcher) Match(actual any) (ok bool, err error) {
 func (m *matcher) FailureMessage(actual any) string {
 	message := "expected " + m.wanted + "\nobserved " + m.seen
 	if a, ok := actual.(Response); ok && a.withheld && m.rejection {
-		note(func(l *ledger) { l.confirmed = true })
+		state.ConfirmFailure()
 	}
 	noteMismatch(actual, message, m.conditions)
 	return message
@@ -55,10 +61,6 @@ func is(subject string, value any) transcript.Condition {
 	return transcript.Condition{Subject: subject, Operator: transcript.Is, Value: fmt.Sprint(value)}
 }
 
-func matches(subject, pattern string) transcript.Condition {
-	return transcript.Condition{Subject: subject, Operator: transcript.Matches, Value: pattern}
-}
-
 func onResponse(wanted string, meets func(Response) bool, conditions ...transcript.Condition) *matcher {
 	return &matcher{wanted: wanted, conditions: conditions, meets: func(actual any) (bool, string, error) {
 		a, ok := actual.(Response)
@@ -71,14 +73,14 @@ func onResponse(wanted string, meets func(Response) bool, conditions ...transcri
 
 // BeAccepted demands that the request succeeded.
 func BeAccepted() types.GomegaMatcher {
-	return onResponse("the request to be accepted", Response.Accepted, matches(transcript.Status, "^2"))
+	return onResponse("the request to be accepted", Response.Accepted, transcript.Matching(transcript.Status, "^2"))
 }
 
 // BeRefused demands that the server refused the request as the client's fault: a code from 400 to 499 with a Status.
 func BeRefused() types.GomegaMatcher {
 	return onResponse("the request to be rejected (4xx)", func(a Response) bool {
 		return a.Code >= 400 && a.Code < 500 && a.Status != nil
-	}, matches(transcript.Status, "^4"), is(".kind", "Status"))
+	}, transcript.Matching(transcript.Status, "^4"), is(".kind", "Status"))
 }
 
 // BeRefusedWith demands a refusal with exactly this code and reason.
@@ -96,7 +98,7 @@ func BeInvalid(fields ...string) types.GomegaMatcher {
 	if len(fields) > 0 {
 		wanted += " at " + strings.Join(fields, " or ")
 		anyField := strings.ReplaceAll(regexp.QuoteMeta(strings.Join(fields, "\n")), "\n", "|")
-		conditions = append(conditions, matches(".details.causes[*].field", "^$|(^| )("+anyField+")( |$)"))
+		conditions = append(conditions, transcript.Matching(".details.causes[*].field", "^$|(^| )("+anyField+")( |$)"))
 	}
 	m := onResponse(wanted, func(a Response) bool {
 		return a.Code == http.StatusUnprocessableEntity && a.Status != nil && a.Status.Reason == metav1.StatusReasonInvalid &&
@@ -110,25 +112,14 @@ func BeInvalid(fields ...string) types.GomegaMatcher {
 func BeExhausted() types.GomegaMatcher {
 	return onResponse("the request to be rejected because the range is full", func(a Response) bool {
 		return a.Code >= 400 && a.Code <= 500 && a.Status != nil && a.Status.Status == metav1.StatusFailure
-	}, matches(transcript.Status, "^(4..|500)$"), is(".status", metav1.StatusFailure))
-}
-
-// Fields are the fields that a refusal names as causes.
-func (a Response) Fields() []string {
-	var fields []string
-	if a.Status != nil && a.Status.Details != nil {
-		for _, c := range a.Status.Details.Causes {
-			fields = append(fields, c.Field)
-		}
-	}
-	return fields
+	}, transcript.Matching(transcript.Status, "^(4..|500)$"), is(".status", metav1.StatusFailure))
 }
 
 // Warn demands a Warning header that contains the text.
 func Warn(text string) types.GomegaMatcher {
 	return onResponse(fmt.Sprintf("a warning with %q", text), func(a Response) bool {
 		return slices.ContainsFunc(a.Warnings, func(w string) bool { return strings.Contains(w, text) })
-	}, matches(transcript.Warnings, regexp.QuoteMeta(strings.ReplaceAll(text, `"`, `\"`))))
+	}, transcript.Matching(transcript.Warnings, regexp.QuoteMeta(strings.ReplaceAll(text, `"`, `\"`))))
 }
 
 // Band is one of the two parts of a Service range.
@@ -192,9 +183,30 @@ func BeRefusedOver(mistake *regexp.Regexp) types.GomegaMatcher {
 // rejectedWithMessageMatcher is the type of BeRefusedOver's matcher. It is distinct so that a failure report can describe it without the regular expression.
 type rejectedWithMessageMatcher struct{ types.GomegaMatcher }
 
+// Wanted implements describe.Worded.
+func (rejectedWithMessageMatcher) Wanted() string {
+	return "the request to be rejected (4xx, or a 500 that names the mistake)"
+}
+
 var portMentionPattern = regexp.MustCompile(`(?i)(\b|node)ports?\b`)
 
 // BeRefusedNodePort is like BeRefusedOver, for a nodePort or healthCheckNodePort that is in use or out of range. The requirements
 // api-node-port-client-error and api-health-check-node-port-client-error test the status code. kube-apiserver returns 500 for an unavailable
 // healthCheckNodePort, and for an update that repeats a nodePort (pkg/registry/core/service/storage/alloc.go, v1.37.1, lines 510, 840 and 875).
 func BeRefusedNodePort() types.GomegaMatcher { return BeRefusedOver(portMentionPattern) }
+
+// refineMismatch is the describe.Refiner for the responses and matchers of this package.
+func refineMismatch(c *verdict.Case, actual any, m types.GomegaMatcher, want bool) {
+	own, ok := m.(*matcher)
+	if !ok {
+		own = &matcher{}
+	}
+	if response, ok := actual.(Response); ok {
+		c.Observed, c.Facts = response.observation(), response.facts(own.field)
+	}
+	for _, condition := range own.conditions {
+		if want && condition.Subject == transcript.Status && condition.Operator == transcript.Is {
+			c.Expected.Status, _ = strconv.Atoi(condition.Value)
+		}
+	}
+}

@@ -3,7 +3,6 @@ package check
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/progress"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 	"github.com/service-conformance/conformance/internal/result"
@@ -63,14 +63,14 @@ const BackendPort = contract.BackendPort
 
 func newNetwork(cp *ControlPlane, plane candidate.DataPlane) *Network {
 	return &Network{
-		ControlPlane: cp, plane: plane, virtual: cp.description.Simulated(), timeoutFactor: max(1, cp.description.Patience),
+		ControlPlane: cp, plane: plane, ownNodes: cp.declared.OwnNodes(), virtual: cp.description.Simulated(), timeoutFactor: max(1, cp.description.Patience),
 		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), sharedPods: map[candidate.PodName]bool{}, usedClusterIPs: map[string]bool{}, unassignedAddressErrors: map[clientAndIPFamily]string{}, controlTargetPods: map[string]candidate.Pod{},
 		clientPods: map[candidate.PodName]bool{}, pooledPods: map[candidate.PodName]bool{}, terminatingPods: map[candidate.PodName]bool{},
 	}
 }
 
 func (n *Network) noteChangeBegins() {
-	markSetUpFinished()
+	state.MarkSetUpFinished()
 	n.log.Add(history.Change{})
 }
 
@@ -328,18 +328,6 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	Must(n.plane.Pass(ctx, d))
 	n.virtualElapsed.Add(int64(d))
 	n.log.Add(history.Pause(d))
-}
-
-// endCheckOnError ends the check if err is not nil. The check is skipped for a candidate.UnavailableError, and is otherwise inconclusive.
-func endCheckOnError(err error, format string, args ...any) {
-	ginkgo.GinkgoHelper()
-	switch {
-	case candidate.IsUnavailable(err):
-		cannot(err)
-	case err != nil:
-		noteError(err)
-		Abort("%s: %v", fmt.Sprintf(format, args...), err)
-	}
 }
 
 // ServiceAddress returns the primary cluster IP of a Service with the given port.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/environment"
 )
 
@@ -115,7 +116,7 @@ func (cp *ControlPlane) GrantsNodePort(ctx context.Context, port int32) (granted
 func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response {
 	ginkgo.GinkgoHelper()
 	probe := Service(cp.Name("probe"), OfType(corev1.ServiceTypeNodePort), WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
-	if isClaimed(spec.FeatureDryRun) && !cp.dryRunsLeak.Load() {
+	if state.IsClaimed(spec.FeatureDryRun) && !cp.dryRunsLeak.Load() {
 		dryRun := func() Response { // Create would end the check if the server stored the probe, on which nothing depends
 			a, err := cp.Ask(ctx, http.MethodPost, cp.servicePath(probe), "application/json", encode(probe), DryRun())
 			Must(err)

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -50,14 +51,14 @@ func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 		p.destinationKind = spec.FeatureLoadBalancer
 	}
 	// An address of a node or a pod is never optional, because traffic to it arrives there.
-	if current == nil || c.PathShown || p.client == "external" || n.isNodeAddress(c.To.Addr()) || n.isPodAddress(c.To) {
+	if c.PathShown || p.client == "external" || n.isNodeAddress(c.To.Addr()) || n.isPodAddress(c.To) {
 		return p, false
 	}
 	if p.destinationKind == spec.FeatureLoadBalancer {
 		return p, !n.description.Has(spec.KubeProxy) && !ClaimsByName(spec.ProfileProxy)
 	}
 	id := p.optionalRequirement()
-	return p, id != "" && id != c.Decides && !slices.Contains(current.requirementsUnderTest(), id)
+	return p, id != "" && id != c.Decides && !slices.Contains(state.UnderTest(), id)
 }
 
 func (p trafficPath) optionalRequirement() spec.ID {
@@ -66,7 +67,7 @@ func (p trafficPath) optionalRequirement() spec.ID {
 
 // unservedPathOmission returns why case c is left out if it is on an optional path that has not answered, and otherwise nil.
 func (n *Network) unservedPathOmission(c *Case) *result.Omission {
-	if current != nil && hostAccessIsMissing() && n.needsHostAccess(c) && !slices.Contains(current.requirementsUnderTest(), spec.ProxyHostAccessDeclared) {
+	if hostAccessIsMissing() && n.needsHostAccess(c) && !slices.Contains(state.UnderTest(), spec.ProxyHostAccessDeclared) {
 		return &noHostAccessOmission
 	}
 	p, optional := n.optionalPath(c)
@@ -79,7 +80,7 @@ func (n *Network) unservedPathOmission(c *Case) *result.Omission {
 	}
 	why := unservedPathOmissions[p.destinationKind]
 	if why.Path != "" {
-		recordOmission(*why)
+		state.RecordOmission(*why)
 	}
 	return why
 }
@@ -167,7 +168,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	svc := Service(n.Name("plain"))
 	svc.Spec.Selector, svc.Spec.Ports = nil, nil
 	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP} {
-		if protocol == failed.protocol || protocol == corev1.ProtocolTCP || protocol == corev1.ProtocolUDP && isClaimed(spec.FeatureUDP) {
+		if protocol == failed.protocol || protocol == corev1.ProtocolTCP || protocol == corev1.ProtocolUDP && state.IsClaimed(spec.FeatureUDP) {
 			svc.Spec.Ports = append(svc.Spec.Ports, Port(strings.ToLower(string(protocol)), protocol, int32(to.Port()), BackendPort))
 		}
 	}
@@ -181,7 +182,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 		svc.Spec.ExternalIPs = []string{to.Addr().String()}
 	} else {
 		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
-		svc.Spec.AllocateLoadBalancerNodePorts = new(isClaimed(spec.FeatureNodePort))
+		svc.Spec.AllocateLoadBalancerNodePorts = new(state.IsClaimed(spec.FeatureNodePort))
 	}
 	svc = n.createAsIs(ctx, svc)
 	if !external {
@@ -239,15 +240,12 @@ func (n *Network) needsHostAccess(c *Case) bool {
 // reach. It then records the failure, and the caller repeats the assertion, which skips those cases.
 func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome, unmet []int) bool {
 	ginkgo.GinkgoHelper()
-	if current == nil {
-		return false
-	}
 	for i := range outcomes {
 		if n.needsHostAccess(&cases[i]) && slices.ContainsFunc(outcomes[i], isAnsweredByPod) {
 			harness.Learned().UnservedPaths.LoadOrStore(hostPath, false)
 		}
 	}
-	if _, known := harness.Learned().UnservedPaths.Load(hostPath); known || slices.Contains(current.requirementsUnderTest(), spec.ProxyHostAccessDeclared) ||
+	if _, known := harness.Learned().UnservedPaths.Load(hostPath); known || slices.Contains(state.UnderTest(), spec.ProxyHostAccessDeclared) ||
 		len(unmet) == 0 || slices.ContainsFunc(unmet, func(i int) bool { return !n.needsHostAccess(&cases[i]) }) {
 		return false
 	}

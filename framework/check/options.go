@@ -125,3 +125,16 @@ func FirstSlice() Option { return func(d *Declaration) { d.FirstSlice = true } }
 
 // Timeout replaces the default time limit of one minute, or three for a check that sends traffic.
 func Timeout(t time.Duration) Option { return func(d *Declaration) { d.Timeout = t } }
+
+// Exploring marks a check that searches for bugs at random. Such checks run only if Setup.Explore or Setup.Replay is set, and then no others run.
+// They are not in the catalogue, so other runs and certificates do not count them as missing. name identifies the search in its findings.
+// The check's title must begin with "explored: ". It is not a stable API.
+func Exploring(name string) Option { return func(d *Declaration) { d.Search = name } }
+
+// KeepsTimeline makes the check record which backend answered each client over time, as evidence in the report.
+func KeepsTimeline() Option { return func(d *Declaration) { d.Timeline = true } }
+
+// Claiming limits the check to implementations that claim these features, in addition to the features of its requirements.
+func Claiming(features ...string) Option {
+	return func(d *Declaration) { d.Claiming = append(d.Claiming, features...) }
+}

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -66,7 +67,7 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 		}
 		return len(pending) == 0
 	})
-	noteProxyLatency(clock.Elapsed())
+	state.NoteProxyLatency(clock.Elapsed())
 	switch {
 	case own && r.Met && r.Took >= within/2:
 		Abort("nodes %s took %.1f s to serve a baseline Service; their proxies are too slow for a limit of %s", strings.Join(lagging, ", "), r.Took.Seconds(), within)

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
@@ -68,7 +69,7 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 			if why := n.unservedPathOmission(&c); why != nil {
 				left.missing = why
 			} else if slices.Contains(n.featuresOfCase(&c), spec.FeatureLoadBalancer) && Restricted(environment.OverwrittenStatus) {
-				left.missing = new(omissionForRestriction(environment.OverwrittenStatus))
+				left.missing = new(state.OmissionForRestriction(environment.OverwrittenStatus))
 			}
 		}
 		if left.unclaimed == "" && left.missing == nil && !n.isPathBroken(&c) {
@@ -85,7 +86,7 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 // Local cannot be tested that way, because a proxy may treat traffic from nodes as if the policy were Cluster.
 func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *result.Omission) {
 	if from.Node != "" && Restricted(environment.NoHostNetwork) {
-		return from, new(omissionForRestriction(environment.NoHostNetwork))
+		return from, new(state.OmissionForRestriction(environment.NoHostNetwork))
 	}
 	if from.Gateway == "" || n.description.Has(spec.RoutedClient) {
 		return from, nil
@@ -101,7 +102,7 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 			return from, nil
 		}
 	}
-	recordOmission(missing)
+	state.RecordOmission(missing)
 	n.mu.Lock()
 	clusterPolicy := n.hasClusterPolicy[int32(to.Port())]
 	n.mu.Unlock()
@@ -176,11 +177,11 @@ func (n *Network) recordLeftOut(s *caseSelection) {
 		missing := slices.IndexFunc(lost, func(l omittedCase) bool { return l.missing != nil })
 		switch {
 		case count == len(lost):
-			skip(verdict.UsesUnclaimed, unclaimedReason(unclaimed...))
+			state.Skip(verdict.UsesUnclaimed, state.UnclaimedReason(unclaimed...))
 		case slices.ContainsFunc(lost, func(l omittedCase) bool { return l.missing == nil && l.unclaimed == "" }):
-			markUntested(&result.Omission{Reason: "its cases need a path that does not work for a plain Service either"})
+			state.MarkUntested(&result.Omission{Reason: "its cases need a path that does not work for a plain Service either"})
 		default:
-			markUntested(lost[missing].missing)
+			state.MarkUntested(lost[missing].missing)
 		}
 		return
 	}
@@ -194,13 +195,10 @@ func (n *Network) essentialCaseGroups(s *caseSelection) []func(*Case) bool {
 		func(c *Case) bool { return c.Essential },
 		func(c *Case) bool { return !c.Aside && c.Decides == "" },
 	}
-	if current == nil {
-		return groups
-	}
 	if !slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.Decides == "" }) {
 		return nil // every skipped case tests another requirement (see About), and only that requirement stays unproven
 	}
-	for _, id := range current.requirementsUnderTest() {
+	for _, id := range state.UnderTest() {
 		if feature := spec.Default().Get(id).Feature; isPathFeature(feature) {
 			groups = append(groups, func(c *Case) bool { return slices.Contains(n.featuresOfCase(c), feature) })
 		}
@@ -233,7 +231,7 @@ func (n *Network) withAvailableClients(probes []candidate.Probe) []candidate.Pro
 		var missing *result.Omission
 		probes[i].From, missing = n.clientFor(probes[i].From, probes[i].To)
 		if missing != nil {
-			endForOmission(*missing)
+			state.EndForOmission(*missing)
 		}
 	}
 	return probes
@@ -302,10 +300,10 @@ func (n *Network) Nodes() []candidate.Node {
 	nodes := n.plane.Nodes()
 	switch {
 	case !n.description.Has(spec.TwoNodes):
-		recordOmission(harness.NoSecondNodeOmission)
+		state.RecordOmission(harness.NoSecondNodeOmission)
 		return []candidate.Node{nodes[0], nodes[0], nodes[0]}
 	case !n.description.Has(spec.ThreeNodes):
-		recordOmission(harness.NoThirdNodeOmission)
+		state.RecordOmission(harness.NoThirdNodeOmission)
 		return []candidate.Node{nodes[0], nodes[1], nodes[1]}
 	}
 	return nodes

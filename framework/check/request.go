@@ -2,69 +2,35 @@ package check
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
+	ginkgotypes "github.com/onsi/ginkgo/v2/types"
+	"golang.org/x/net/http2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/invariant"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/model/hazard"
 )
-
-// Response is what the API server says to one request.
-type Response struct {
-	// Code is the HTTP status code.
-	Code int
-	// Service is the object in the response, when it is a Service.
-	Service *corev1.Service
-	// Status is the refusal, when there is one.
-	Status *metav1.Status
-	// Warnings are the texts of the Warning headers.
-	Warnings []string
-	// Header and Body are the raw response.
-	Header http.Header
-	Body   []byte
-	// Request describes the request in one line.
-	Request string
-
-	// withheld says that the request was unsafe, and that this is the response to a dry run. The check ends as not tested,
-	// unless it expects a rejection.
-	withheld bool
-}
-
-// Accepted reports whether the request succeeded.
-func (a Response) Accepted() bool { return a.Code >= 200 && a.Code < 300 }
-
-// String describes the response in one line, for failure messages.
-func (a Response) String() string {
-	switch {
-	case a.Status != nil && a.Status.Status == metav1.StatusFailure:
-		return fmt.Sprintf("%s: %d %s: %s", a.Request, a.Code, a.Status.Reason, a.Status.Message)
-	case a.Service != nil:
-		s := a.Service.Spec
-		return fmt.Sprintf("%s: %d, type %s, clusterIPs %v", a.Request, a.Code, s.Type, s.ClusterIPs)
-	}
-	return fmt.Sprintf("%s: %d", a.Request, a.Code)
-}
-
-// message is that of a refusal.
-func (a Response) message() string {
-	if a.Status == nil {
-		return ""
-	}
-	return a.Status.Message
-}
 
 // RequestOption modifies a request.
 type RequestOption func(url.Values)
@@ -107,7 +73,7 @@ func (cp *ControlPlane) Update(ctx context.Context, svc *corev1.Service, options
 	ginkgo.GinkgoHelper()
 	path := cp.servicePath(svc) + "/" + svc.Name
 	a := cp.Do(ctx, http.MethodPut, path, "application/json", encode(svc), options...)
-	if svc.ResourceVersion != "" || current == nil || slices.Contains(current.declared.Requirements, spec.APIUnconditionalUpdate) {
+	if svc.ResourceVersion != "" || slices.Contains(cp.declared.Requirements, spec.APIUnconditionalUpdate) {
 		return a
 	}
 	// Whether an update needs no resourceVersion is a requirement of its own.
@@ -183,7 +149,7 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 		As("a Service that the check depends on").Expected("the request to be accepted").Got(a).
 			Fail(fmt.Sprintf("a Service that the check depends on was rejected: %s", a))
 	}
-	cp.endIfUnassigned()
+	cp.invariants.EndIfUnassigned()
 	return a.Service
 }
 
@@ -192,7 +158,7 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 // malformed requests and other resources. If the server stores a dry run on a Service, that requirement fails, and the check ends.
 func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) Response {
 	doHelper.mark()
-	dryRun := cp.beginDryRun(method, path, options)
+	dryRun := cp.beginDryRun(ctx, method, path, options)
 	a, err := cp.Ask(ctx, method, path, contentType, body, options...)
 	if err != nil && method != http.MethodGet && transport.ServicePath.MatchString(path) {
 		cp.failIfAlwaysDropped(ctx, err, method+" "+path, func() error {
@@ -202,7 +168,7 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 	}
 	Must(err)
 	if dryRun != nil && a.Accepted() && !a.withheld {
-		dryRun.endIfStored(ctx, a)
+		dryRun.EndIfStored(a.Code, a.Service)
 	}
 	return a
 }
@@ -212,7 +178,7 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 	askHelper.mark()
 	if method != http.MethodGet {
 		if features := featuresOf(contentType, body, options); len(features) > 0 {
-			needClaimed(features)
+			state.NeedClaimed(features)
 		}
 	}
 	for {
@@ -277,8 +243,8 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 	}
 	response, err := cp.workspace.HTTP.Do(request)
 	blocked, _ := errors.AsType[*hazard.BlockedError](err)
-	if blocked != nil && current != nil && current.inSkippableStep.Load() {
-		panic(withheldStep{})
+	if blocked != nil {
+		state.EndSkippableStep()
 	}
 	if blocked != nil && blocked.DryRun != nil {
 		response, err = blocked.DryRun, nil
@@ -301,34 +267,6 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 	return a, err
 }
 
-// decode sets Service or Status from the body. API servers write the kind first, which saves parsing the body to find it.
-func (a *Response) decode() error {
-	if rest, ok := bytes.CutPrefix(a.Body, []byte(`{"kind":"`)); ok {
-		kind, _, _ := bytes.Cut(rest, []byte(`"`))
-		if !bytes.Contains(kind, []byte(`\`)) && a.decodeAs(string(kind)) == nil {
-			return nil
-		}
-		a.Service, a.Status = nil, nil
-	}
-	var meta metav1.TypeMeta
-	if json.Unmarshal(a.Body, &meta) != nil {
-		return nil //nolint:nilerr // a body that is not JSON is neither
-	}
-	return a.decodeAs(meta.Kind)
-}
-
-func (a *Response) decodeAs(kind string) (err error) {
-	switch kind {
-	case "Service":
-		a.Service = &corev1.Service{}
-		err = json.Unmarshal(a.Body, a.Service)
-	case "Status":
-		a.Status = &metav1.Status{}
-		err = json.Unmarshal(a.Body, a.Status)
-	}
-	return err
-}
-
 // targetOf is a path with the parameters of the options.
 func targetOf(path string, options []RequestOption) string {
 	query := url.Values{}
@@ -341,23 +279,79 @@ func targetOf(path string, options []RequestOption) string {
 	return path + "?" + query.Encode()
 }
 
-// warningText takes the text out of a Warning header: code agent "text" (RFC 7234, section 5.5).
-func warningText(header string) string {
-	for i := range header {
-		if header[i] == '"' {
-			if text, err := strconv.Unquote(header[i:]); err == nil {
-				return text
-			}
-			return header[i:]
-		}
-	}
-	return header
-}
-
 func encode(svc *corev1.Service) []byte {
 	typed := *svc
 	typed.APIVersion, typed.Kind = "v1", "Service"
 	data, err := json.Marshal(&typed)
 	Must(err)
 	return bytes.Replace(data, []byte(`,"status":{"loadBalancer":{}}`), nil, 1) // says nothing, and is in the way of a reader
+}
+
+// Invariants returns what verifies the responses to the check's requests. It is not a stable API.
+func (cp *ControlPlane) Invariants() *invariant.Monitor { return cp.invariants }
+
+// Violated records the violation v for the API response a; see invariant.Monitor.Trial. It is not a stable API.
+func (cp *ControlPlane) Violated(a Response, v invariant.Violation) {
+	if !a.withheld {
+		a.Warnings = nil
+		v.Observed = cmp.Or(v.Observed, a.observation().Text)
+		cp.invariants.Add(a.recorded(), v)
+	}
+}
+
+// beginDryRun returns nil unless the request is a dry run on a Service.
+func (cp *ControlPlane) beginDryRun(ctx context.Context, method, path string, options []RequestOption) *invariant.DryRun {
+	if len(options) == 0 || !strings.Contains(targetOf("", options), "dryRun="+metav1.DryRunAll) {
+		return nil
+	}
+	return cp.invariants.BeginDryRun(method, path, func(path string) invariant.Reading {
+		ginkgo.GinkgoHelper()
+		a := cp.Do(ctx, http.MethodGet, path, "", nil)
+		return invariant.Reading{Code: a.Code, Service: a.Service, Text: a.observation().Text, Request: a.recorded()}
+	})
+}
+
+// helperMarker replaces ginkgo.GinkgoHelper in a function that is called for every request. GinkgoHelper walks the stack on
+// each call, whereas helperMarker does so only once.
+type helperMarker struct{ marked atomic.Bool }
+
+// Each of these marks one method of ControlPlane (Create, Do and Ask) as a Ginkgo helper.
+var createHelper, doHelper, askHelper helperMarker
+
+// mark tells Ginkgo to skip the calling function when it reports where a failure occurred.
+func (h *helperMarker) mark() {
+	if !h.marked.Load() {
+		ginkgotypes.MarkAsHelper(1)
+		h.marked.Store(true)
+	}
+}
+
+// failIfAlwaysDropped fails the check's first requirement if the server drops a write on every retry, but responds to a different, harmless write
+// in between. To drop a request is to close its connection or stream, as when a handler panics. The parameter err is the error of the first try.
+func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, request string, resend func() error) {
+	ginkgo.GinkgoHelper()
+	dropped := func(err error) bool {
+		// A closed connection may mean that the request crashed the server, so do not resend it on a cluster with real workloads.
+		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+		return ctx.Err() == nil && (errors.As(err, new(http2.StreamError)) || closed && !harness.InUse(new(harness.Active.Candidate.Describe())))
+	}
+	// The control write is an invalid ExternalName Service, so the server allocates and stores nothing.
+	control := Service("control", OfType(corev1.ServiceTypeExternalName))
+	// If the network drops requests at random, the chance that it drops the write but delivers the control is at most 1/4 per pair.
+	pairs := TrialsUntil(3.0 / 4)
+	defer cp.log.Aside()()
+	for range pairs {
+		if !dropped(err) {
+			return
+		}
+		if a, err := cp.roundTrip(ctx, http.MethodPost, cp.servicePath(control), "application/json", encode(control), nil); err != nil || a.Code != http.StatusUnprocessableEntity {
+			return
+		}
+		err = resend()
+	}
+	if dropped(err) {
+		observed := fmt.Sprintf("the server dropped it %d times in a row, and answered another write after each", pairs)
+		As("a write to Services").Expected("a response").Observed("%s", observed).AssertAbout(cp.declared.Requirements[0], request+": "+observed)
+		Abort("the server drops %s, which the check depends on", request) // the cause is that bug and not the environment, so a baseline can cover it
+	}
 }

@@ -54,10 +54,3 @@ func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Servi
 func RunLabels() map[string]string {
 	return map[string]string{testobjects.RunLabel: harness.Active.RunID}
 }
-
-// withhold ends the check as not tested, because a request was blocked for the given reason.
-func (r *running) withhold(reason string) {
-	if !r.inSkippableStep.Load() && r.withheld.CompareAndSwap(nil, &reason) {
-		r.stop()
-	}
-}

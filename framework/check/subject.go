@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega/types"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -68,7 +72,7 @@ func (s *Subject) Got(response Response) *Subject {
 // Fail ends the check like ginkgo.Fail, for an assertion that no matcher expresses.
 func (s *Subject) Fail(message string) {
 	ginkgo.GinkgoHelper()
-	noteCases(s.failedCase(message))
+	state.NoteCases(s.failedCase(message))
 	ginkgo.Fail(message)
 }
 
@@ -81,7 +85,7 @@ type subjectMatcher struct {
 }
 
 func (m subjectMatcher) FailureMessage(actual any) string {
-	noteCases(m.subject.completeCase(describeMismatch(actual, m.GomegaMatcher, true)))
+	state.NoteCases(m.subject.completeCase(describe.Mismatch(actual, m.GomegaMatcher, true, refineMismatch)))
 	return m.GomegaMatcher.FailureMessage(actual)
 }
 
@@ -91,9 +95,9 @@ func (s *Subject) AssertAbout(id spec.ID, failure string) {
 	switch {
 	case !harness.Active.CanTest(id):
 	case failure == "":
-		note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, id) })
+		state.Pass(id)
 	default:
-		recordFailureAndContinue(Finding{Requirement: id, Message: failure, Observations: []verdict.Case{s.failedCase(failure)}})
+		state.FailAndContinue(Finding{Requirement: id, Message: failure, Observations: []verdict.Case{s.failedCase(failure)}})
 	}
 }
 
@@ -148,7 +152,7 @@ func Field(object any, path string, indexes ...any) (any, *Subject) {
 			i, _ := strconv.Atoi(part)
 			v = v.Index(i)
 		default:
-			v = fieldNamed(v, part)
+			v = describe.FieldNamed(v, part)
 		}
 		if !v.IsValid() {
 			panic(fmt.Sprintf("%T has no value at %s", object, path))
@@ -163,34 +167,34 @@ func StatusCode(a Response) (int, *Subject) { return a.Code, As("the response").
 // Warnings returns the warnings of a response, and a Subject that describes them. Pass both to Expect, as with Field.
 func Warnings(a Response) ([]string, *Subject) { return a.Warnings, As("Warning headers").Got(a) }
 
-// fieldNamed returns the field of a struct that has this name in JSON, or the zero Value.
-func fieldNamed(v reflect.Value, name string) reflect.Value {
-	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
-		switch f := v.Type().Field(i); {
-		case jsonName(f) == name:
-			return v.Field(i)
-		case f.Anonymous && jsonName(f) == "":
-			if inlined := fieldNamed(v.Field(i), name); inlined.IsValid() {
-				return inlined
-			}
+// Kind sets the kind of wrong result, such as bug.Leaked, if the matcher implies none. See `observed` in docs/reference/known-deviations.md.
+func (s *Subject) Kind(observed string) *Subject {
+	s.kind = observed
+	return s
+}
+
+// Kind returns a Subject that only sets the kind of wrong result, such as bug.Leaked. The assertion's description says what was examined.
+func Kind(observed string) *Subject { return &Subject{kind: observed} }
+
+// completeFacts adds the subject's field, object and request to c.Facts, the description that known deviations are matched against.
+func (s *Subject) completeFacts(c *verdict.Case) {
+	f := &c.Facts
+	if s.object != nil {
+		f.Field = strings.Trim(recap.FieldName(s.name.format)+"."+f.Field, ".")
+	}
+	// Omit a value that may differ between runs, such as a count, a name or a resourceVersion.
+	if f.Field == "" && f.Request == "" || f.Request == "" && strings.HasPrefix(f.Field, "metadata.") {
+		f.Value = ""
+	}
+	if svc, ok := s.object.(*corev1.Service); ok && svc != nil {
+		f.When = bug.SettingsOf(svc)
+	}
+	if s.response != nil && f.Request == "" {
+		request := s.response.facts("")
+		f.Request, f.When = request.Request, request.When
+		if c.Observed.Status != 0 {
+			*f = request
 		}
 	}
-	return reflect.Value{}
-}
-
-// jsonName is the name of a field in the API. It is empty for a struct that is inlined.
-func jsonName(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	if name == "" && !f.Anonymous {
-		return toLowerCamelCase(f.Name)
-	}
-	return name
-}
-
-// leadingCapitalsPattern matches the start of each name in a path of Go names, such as "UID" or "Spec.IPMode".
-var leadingCapitalsPattern = regexp.MustCompile(`\b(?:IP|UID|API|[A-Z])`)
-
-// toLowerCamelCase spells Go names as the API does.
-func toLowerCamelCase(path string) string {
-	return leadingCapitalsPattern.ReplaceAllStringFunc(path, strings.ToLower)
+	f.Observed = cmp.Or(s.kind, f.Observed)
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -12,6 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/describe"
+	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -21,7 +24,7 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 	for i := range cases {
 		c := &cases[i]
 		all = append(all, verdict.Case{
-			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > maxStableRelapses, Client: n.clientOf(c), Destination: n.destinationOf(c),
+			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > describe.MaxStableRelapses, Client: n.clientOf(c), Destination: n.destinationOf(c),
 			Expected: verdict.Observation{Text: c.Want.Text}, Observed: verdict.Observation{Results: n.tallyOutcomes(&c.Want, outcomes[i])},
 			Recording: n.recordingOf(step, within, c, outcomes[i]),
 		})
@@ -34,7 +37,7 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 		if !all[i].Met {
 			all[i].Facts = n.trafficFacts(&cases[i], outcomes[i])
 			failed++
-		} else if i-failed < maxKeptCases {
+		} else if i-failed < state.MaxKeptCases {
 			all[i].Facts = n.trafficFacts(&cases[i], nil)
 		}
 	}
@@ -142,50 +145,59 @@ func (n *Network) addressTextWithNodeName(a netip.Addr) string {
 	return a.String()
 }
 
-// maxStableRelapses is how many times the cases may pass and then fail again before the failure message calls the result unstable.
-const maxStableRelapses = 3
-
-// maxListedCases limits the failed cases in a message. Reports show a table of the recorded cases instead of the message.
-const maxListedCases = 40
-
-// failureMessage says what an assertion waited for, and for how long. It has a line for each failed case.
-func failureMessage(step string, within time.Duration, relapses int, failed []string) string {
-	heading := fmt.Sprintf("when: %s\nnot met", step)
-	if relapses > maxStableRelapses {
-		heading = fmt.Sprintf("after: %s\nthe expected state was reached %d times but never remained stable", step, relapses)
-	} else if within > 0 {
-		heading = fmt.Sprintf("after: %s\nnot met within %s", step, within)
-	}
-	if more := len(failed) - maxListedCases; more > 0 {
-		failed = append(failed[:maxListedCases], fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(append([]string{heading}, failed...), "\n")
-}
-
 // describeFailedCases returns the message of a failed assertion on traffic.
 func describeFailedCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) string {
 	var failed []string
 	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
 		c := &cases[i]
-		failed = append(failed, fmt.Sprintf("%s to %s/%s%s: expected %s, observed %s", clientText(c.From), c.To, c.probe().Protocol, c.Path, c.Want.Text, describe.Outcomes(outcomes[i])))
+		failed = append(failed, fmt.Sprintf("%s to %s/%s%s: expected %s, observed %s", describe.Client(c.From), c.To, c.probe().Protocol, c.Path, c.Want.Text, describe.Outcomes(outcomes[i])))
 	}
-	return failureMessage(step, within, relapses, failed)
-}
-
-// clientText names a client, and tells the addresses of an external one apart.
-func clientText(c candidate.Client) string {
-	if c.Gateway != "" && c.Address > 0 {
-		return fmt.Sprintf("%s (address %d)", c, c.Address+1)
-	}
-	return c.String()
+	return describe.Failure(step, within, relapses, failed)
 }
 
 // failAndContinue records that the cases fail requirement id, and lets the check go on. uses are the optional features that they need.
 func (n *Network) failAndContinue(id spec.ID, uses []string, step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	recorded := n.toReportCases(step, within, relapses, cases, outcomes)
-	recordFailureAndContinue(Finding{
+	state.FailAndContinue(Finding{
 		Requirement: id, Message: describeFailedCases(step, within, relapses, cases, outcomes), Uses: uses, Observations: recorded,
 		Context: recap.Traffic(n.log.History(), recorded),
 	})
+}
+
+// FactsOf describes a failed case for matching known deviations. observed is the kind of wrong result, such as bug.NoAnswer. Facts is not a stable API.
+func (n *Network) FactsOf(c Case, observed string) bug.Facts {
+	f := n.trafficFacts(&c, nil)
+	f.Observed = observed
+	return f
+}
+
+// trafficFacts describes case c in the form that known deviations are matched against. Pass the outcomes of c if it failed, and nil otherwise.
+func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
+	n.withModeledRoute(c, func(route *recap.Route) {
+		f = route.Facts
+		if len(wrong) > 0 {
+			wrong = withoutIncidentalLosses(c, wrong)
+			f.Observed = route.WrongResult(c.outcomePredicates(make([]candidate.Outcome, len(wrong))), wrong)
+		}
+	})
+	return f
+}
+
+func (n *Network) withModeledRoute(c *Case, f func(*recap.Route)) {
+	from, to := n.clientOf(c), n.destinationOf(c)
+	n.session.Model.At(n.log.History(), func(cluster *recap.Cluster) { f(cluster.Route(new(c.probe()), from, to)) })
+}
+
+// outcomePredicates lets failure analysis (package recap) ask whether c would pass if all requests had a given outcome. buffer has one slot per request.
+func (c *Case) outcomePredicates(buffer []candidate.Outcome) recap.Expectation {
+	always := func(w *Want) func(candidate.Outcome) bool {
+		return func(o candidate.Outcome) bool {
+			for i := range buffer {
+				buffer[i] = o
+			}
+			return w.Met(buffer)
+		}
+	}
+	return recap.Expectation{Accepts: always(cmp.Or(c.Want.Still, &c.Want)), Sticky: always(&c.Want), AboutSource: c.Want.AboutSource}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
@@ -135,14 +136,14 @@ func (st *Stage) awaitTrials(ctx context.Context, what string, trials []probeTri
 	ginkgo.GinkgoHelper()
 	failed := st.alreadyFailedMusts()
 	repeats := func(id spec.ID) bool { return failed.repeats(id) || st.isTolerated(id) }
-	mayBeKnown := func(id spec.ID) bool { return repeats(id) || check.KnownToBreak(id) || check.KnownBug(id, bug.Facts{}) }
+	mayBeKnown := func(id spec.ID) bool { return repeats(id) || state.KnownToBreak(id) || state.KnownBug(id, bug.Facts{}) }
 	if !slices.ContainsFunc(trials, func(t probeTrial) bool { return !t.isControl && slices.ContainsFunc(t.requirements, mayBeKnown) }) {
 		return st.net.Await(ctx, what, st.convergenceTimeout, casesOf(trials)...)
 	}
 	return st.net.AwaitUnless(ctx, what, st.convergenceTimeout, func(i int, o check.Observation) bool {
 		id := trials[i].brokenRequirement(o.Outcomes)
 		o.Case.Facts.Breaks = id
-		return !trials[i].isControl && id != "" && (repeats(id) || check.KnownBug(id, o.Case.Facts))
+		return !trials[i].isControl && id != "" && (repeats(id) || state.KnownBug(id, o.Case.Facts))
 	}, casesOf(trials)...)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/progress"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -43,7 +44,7 @@ func (c *failureCause) explains(f *finding, allServicesUnderTest bool) bool {
 	case c.requirementLevel() < f.requirementLevel() || f.isKnownDeviation():
 		return false
 	case c.knownDeviation:
-		return check.DescribedBug(c.requirement, f.reportedCase.Facts)
+		return state.DescribedBug(c.requirement, f.reportedCase.Facts)
 	case c.isControl:
 		return c.isControlOf(f)
 	case f.isControl:

@@ -6,8 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -65,7 +65,7 @@ func (d *diagnosis) requirementToReport(f *finding) spec.ID {
 
 // isKnownDeviation reports whether a known deviation describes the finding as it is, so that it need not be shrunk.
 func (f *finding) isKnownDeviation() bool {
-	return check.DescribedBug(f.requirement, f.reportedCase.Facts)
+	return state.DescribedBug(f.requirement, f.reportedCase.Facts)
 }
 
 // showsNoEndpoints reports whether the proxy acted as if the Service had no endpoints: nothing answered, or the health check gave 503.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -20,7 +21,7 @@ func (st *Stage) alreadyFailedMusts() failedMustIDs {
 	if st.env.AwaitIngress != nil {
 		return nil
 	}
-	return check.AlreadyFailed()
+	return state.AlreadyFailed()
 }
 
 // genericRequirements can be broken by many unrelated bugs: no backend responds on a cluster IP, or traffic fails on an IP that
@@ -30,7 +31,7 @@ var genericRequirements = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEver
 // repeats reports whether another check has already failed requirement id. It returns false for a known deviation, and for
 // genericRequirements, which rerunWithoutTriggers handles.
 func (failed failedMustIDs) repeats(id spec.ID) bool {
-	return slices.Contains(failed, id) && !slices.Contains(genericRequirements, id) && !check.KnownToBreak(id)
+	return slices.Contains(failed, id) && !slices.Contains(genericRequirements, id) && !state.KnownToBreak(id)
 }
 
 func (d *diagnosis) isRepeat(f *finding) bool {
@@ -42,7 +43,7 @@ func (d *diagnosis) shareTrigger(f *finding) {
 	if traits := scenario.Trigger(f.scenario, f.passingVariants); len(traits) > 0 && d.triggersApply() {
 		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered}
 		d.triggers = append(d.triggers, t)
-		check.SharedTriggers(t)
+		state.SharedTriggers(t)
 	}
 }
 
@@ -58,10 +59,10 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 		return f
 	}
 	failed := d.alreadyFailedMusts()
-	for i, t := range slices.Concat(d.triggers, check.SharedTriggers()) {
+	for i, t := range slices.Concat(d.triggers, state.SharedTriggers()) {
 		// Use a trigger only if its requirement has the same level (MUST or SHOULD) as f.requirement, or is a MUST that has certainly failed.
 		level, certain := spec.Default().Get(t.Requirement).Level, i < len(d.triggers) || slices.Contains(failed, t.Requirement)
-		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || check.KnownToBreak(t.Requirement) {
+		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || state.KnownToBreak(t.Requirement) {
 			continue
 		}
 		variants := scenario.WithoutTrigger(f.scenario, t.Traits, d.isWorthTrying)

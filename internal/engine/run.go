@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
@@ -130,7 +131,7 @@ func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenari
 	complete := st.tally.passedProbes > 0 && st.tally.unfinishedScenarios == 0
 	disturbed := st.unrelatedTraffic.findings(ctx)
 	if len(findings) > 0 {
-		own := check.WithoutWrongWrites(findings, func(f finding) []string { return f.serviceNames })
+		own := state.WithoutWrongWrites(findings, func(f finding) []string { return f.serviceNames })
 		check.FailWith(complete && len(own) == len(findings), append(st.diagnose(ctx, own), disturbed...)...)
 	} else if len(disturbed) > 0 {
 		check.FailWith(complete, disturbed...)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
@@ -29,14 +30,14 @@ const (
 const maxShrunkScenariosPerRun = 3
 
 func shrinkBudgetSpent() bool {
-	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= maxShrunkScenariosPerRun
+	return len(state.AlreadyFailed()) > 0 && len(state.SharedTriggers()) >= maxShrunkScenariosPerRun
 }
 
 // spendShrinkBudget counts a scenario that could not be shrunk in time. Otherwise a machine that is too slow to finish any would shrink
 // in every failing check, which slows it further. A trigger without traits matches no scenario.
 func (d *diagnosis) spendShrinkBudget(f *finding) {
 	if !d.net.Simulated() {
-		check.SharedTriggers(verdict.Trigger{Requirement: f.requirement})
+		state.SharedTriggers(verdict.Trigger{Requirement: f.requirement})
 	}
 }
 

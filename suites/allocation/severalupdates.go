@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -185,7 +186,7 @@ func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.Contr
 		updates = "removals of the last finalizer"
 	}
 	// If the server is already known to release values twice, run only a few rounds, unless the user asked for slow checks.
-	brief := check.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
+	brief := state.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
 	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsTimeBudget && (!brief || conclusive < updateRoundsIfBugKnown)); tried++ {
 		third, description := r.runRound(ctx, cp, concurrentUpdaterCount)
 		if third != nil {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -71,4 +72,48 @@ func Outcome(o candidate.Outcome) string {
 // IsFromUnexpectedResponder reports whether something other than a test pod answered a request or accepted its connection.
 func IsFromUnexpectedResponder(o candidate.Outcome) bool {
 	return o.Stranger || o.Result == candidate.Answered && o.Pod.Name == ""
+}
+
+// Answer describes a DNS response.
+func Answer(got candidate.Resolution) string {
+	if got.Said != candidate.Found {
+		return strings.TrimSuffix(string(got.Said)+": "+got.Reason, ": ")
+	}
+	var texts []string
+	for i, r := range got.Records {
+		if i == 8 {
+			texts = append(texts, fmt.Sprintf("%d more", len(got.Records)-i))
+			break
+		}
+		texts = append(texts, r.String())
+	}
+	return strings.Join(texts, ", ")
+}
+
+// Client names a client, and tells the addresses of an external one apart.
+func Client(c candidate.Client) string {
+	if c.Gateway != "" && c.Address > 0 {
+		return fmt.Sprintf("%s (address %d)", c, c.Address+1)
+	}
+	return c.String()
+}
+
+// MaxStableRelapses is how many times the cases may pass and then fail again before the failure message calls the result unstable.
+const MaxStableRelapses = 3
+
+// maxListedCases limits the failed cases in a message. Reports show a table of the recorded cases instead of the message.
+const maxListedCases = 40
+
+// Failure says what an assertion waited for, and for how long. It has a line for each failed case.
+func Failure(step string, within time.Duration, relapses int, failed []string) string {
+	heading := fmt.Sprintf("when: %s\nnot met", step)
+	if relapses > MaxStableRelapses {
+		heading = fmt.Sprintf("after: %s\nthe expected state was reached %d times but never remained stable", step, relapses)
+	} else if within > 0 {
+		heading = fmt.Sprintf("after: %s\nnot met within %s", step, within)
+	}
+	if more := len(failed) - maxListedCases; more > 0 {
+		failed = append(failed[:maxListedCases], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(append([]string{heading}, failed...), "\n")
 }

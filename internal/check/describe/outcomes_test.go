@@ -3,8 +3,10 @@ package describe
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -40,5 +42,12 @@ func TestDescribeSumsOutcomesUp(t *testing.T) {
 	}
 	if got := Outcomes(many); len(got) > 350 {
 		t.Errorf("10000 outcomes are described in %d bytes: %s", len(got), got)
+	}
+}
+
+func TestAFailureMessageListsOnlySomeOfManyCases(t *testing.T) {
+	got := Failure("a change", time.Second, 0, slices.Repeat([]string{"wrong"}, maxListedCases+60))
+	if strings.Count(got, "wrong") != maxListedCases || !strings.HasSuffix(got, "\nand 60 more") {
+		t.Errorf("got\n%s", got)
 	}
 }

@@ -3,8 +3,12 @@ package harness
 import (
 	"context"
 	"errors"
+	"hash/fnv"
+	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -150,4 +154,11 @@ func Bounded(within time.Duration) time.Duration {
 		return Active.MaxWait
 	}
 	return within
+}
+
+// Seeded returns a source of random numbers that depends only on the run's seed and the text.
+func Seeded(text string) *rand.Rand {
+	hash := fnv.New64a()
+	hash.Write([]byte(text))
+	return rand.New(rand.NewPCG(uint64(ginkgo.GinkgoRandomSeed()), hash.Sum64()))
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -117,4 +118,11 @@ func userAgent(name string) string {
 	}
 	name, _, _ = strings.Cut(name, ":")
 	return "service-conformance/" + version + " (" + name + ")"
+}
+
+// Withholds reports whether the run would refuse to store an object, because it could harm other workloads.
+func (w *Workspace) Withholds(object runtime.Object) bool {
+	svc, isService := object.(*corev1.Service)
+	return harness.InUse(&w.description) && hazard.Of(object, w.PrimaryFamily()) != "" ||
+		harness.Guarded(&w.description) && w.description.SafeNodePorts != nil && isService && len(hazard.DynamicNodePorts(svc)) > 0
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -44,12 +45,12 @@ func checkLowerBandPortNotReused(ctx context.Context, cp *check.ControlPlane, ro
 // still in use, and its finding can be suppressed by a later failure of the check.
 func reportLowerBandReuse(cp *check.ControlPlane, next check.Response, free Room, order spec.ID) {
 	free.Need()
-	for _, v := range cp.Trial(func() {
-		cp.Violated(next, check.Violation{
+	for _, v := range cp.Invariants().Trial(func() {
+		cp.Violated(next, invariant.Violation{
 			Breaks: []spec.ID{order}, Kind: bug.WrongValue, Subject: "what the API server chose from the " + free.rangeName,
 			Expected: "a value of the upper band, which has free ones", Observed: "the value of the lower band that had just been released",
 		})
 	}) {
-		cp.Report(v)
+		cp.Invariants().Report(v)
 	}
 }

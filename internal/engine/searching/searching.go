@@ -12,7 +12,9 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/check/progress"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/novelty"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -38,8 +40,9 @@ func Validate(f *search.Finding) error {
 
 // Search is the state of a running search.
 type Search struct {
-	check.Exploration
-	Seen novelty.Seen
+	state.Exploration
+	invariants *invariant.Monitor
+	Seen       novelty.Seen
 	// Diverted says that a failure has changed which histories are drawn, so that the seed alone no longer repeats them.
 	Diverted bool
 
@@ -51,7 +54,7 @@ type Search struct {
 
 // Begin starts the search of the running check.
 func Begin(cp *check.ControlPlane) *Search {
-	return &Search{Exploration: cp.Explore(), started: time.Now(), reported: map[string]bool{}}
+	return &Search{Exploration: state.Explore(), invariants: cp.Invariants(), started: time.Now(), reported: map[string]bool{}}
 }
 
 // Run replays the findings of --replay, and then calls round until the time is up or the search has ended. Both callbacks must delete
@@ -169,12 +172,12 @@ func (s *Search) save(f check.Finding, history any) {
 }
 
 // IsKnown reports whether a known deviation accepts the violation.
-func (s *Search) IsKnown(v check.Violation) bool {
-	f, reported := s.FindingOf(v)
+func (s *Search) IsKnown(v invariant.Violation) bool {
+	f, reported := s.invariants.FindingOf(v)
 	return reported && isKnown(&f)
 }
 
 func isKnown(f *check.Finding) bool {
 	o := result.Outcome{Requirement: f.Requirement, Observations: f.Observations}
-	return !slices.ContainsFunc(o.FailedCases("", nil), func(c bug.Case) bool { return !check.KnownBug(f.Requirement, c.Facts) })
+	return !slices.ContainsFunc(o.FailedCases("", nil), func(c bug.Case) bool { return !state.KnownBug(f.Requirement, c.Facts) })
 }

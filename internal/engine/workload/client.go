@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/model/history"
 )
 
@@ -61,7 +62,7 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 		cp = c.servers[1] // until the first server is back
 	}
 	o = &history.Operation{Client: c.id, Begin: c.now()}
-	a, err := cp.Ask(check.WithoutDelay(ctx), method, path, kind, []byte(body), options...)
+	a, err := cp.Ask(invariant.WithoutDelay(ctx), method, path, kind, []byte(body), options...)
 	o.End = c.now()
 	o.Command = cp.CommandOf(method, path, kind, []byte(body), options...)
 	if err != nil {

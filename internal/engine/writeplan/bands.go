@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
@@ -133,7 +134,7 @@ func (p *allocationRange) awaitReleases(ctx context.Context, band []writes.Value
 	}
 	timedOut := check.BeginWait()
 	err := wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) {
-		p.cp.Trial(func() {
+		p.cp.Invariants().Trial(func() {
 			_, values := p.allocateOnce(ctx, p.dynamicAllocationCases[0])
 			settled = len(values) > 0 && slices.Contains(band, values[0])
 		})
@@ -157,7 +158,7 @@ func (p *allocationRange) testAllocation(ctx context.Context, requestCase plan.C
 	seen := 0
 	for try := 0; try == 0 || seen == 1 && try <= check.TrialsUntil(0.5); try++ {
 		wrong := false
-		found := p.cp.Trial(func() { wrong = p.allocatesWrongly(ctx, requestCase, id, state, band) })
+		found := p.cp.Invariants().Trial(func() { wrong = p.allocatesWrongly(ctx, requestCase, id, state, band) })
 		if wrong && band != nil && !p.hasRoom(ctx, band) {
 			check.InPart("the API server leaked or refused values that the check needed", id)
 			return false
@@ -180,7 +181,7 @@ func (p *allocationRange) testAllocation(ctx context.Context, requestCase plan.C
 
 func (p *allocationRange) allocatesWrongly(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
 	a, values := p.allocateOnce(ctx, requestCase)
-	v := check.Violation{Breaks: ids(id), Subject: "a dynamic allocation " + state, Expected: "the request to be rejected"}
+	v := invariant.Violation{Breaks: ids(id), Subject: "a dynamic allocation " + state, Expected: "the request to be rejected"}
 	if band != nil {
 		v.Expected = "a value of the " + map[bool]string{true: "upper", false: "lower"}[id == p.upperFirstID] + " band, which has free ones"
 	}
@@ -221,7 +222,7 @@ func (p *allocationRange) allocatesWrongly(ctx context.Context, requestCase plan
 func (p *allocationRange) hasRoom(ctx context.Context, band []writes.Value) bool {
 	const maxValuesPerRequest = 3
 	accepted := 0
-	p.cp.Trial(func() {
+	p.cp.Invariants().Trial(func() {
 		for _, v := range band {
 			if p.serviceNameByValue[v] == "" && accepted < maxValuesPerRequest {
 				p.occupy(ctx, []writes.Value{v})

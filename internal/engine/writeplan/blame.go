@@ -55,7 +55,7 @@ func isAllocationError(a check.Response) bool {
 
 // requirementsForMissedDefault returns the requirements that are broken if the server rejected a field that it should have defaulted or wiped, or nil.
 func (t *experimentRun) requirementsForMissedDefault(w writes.Write, a check.Response) []spec.ID {
-	for _, d := range t.cp.Model().Compare(w, w.Requested) {
+	for _, d := range t.cp.Invariants().Model().Compare(w, w.Requested) {
 		if citesField(a, d.Field) {
 			return d.Breaks
 		}

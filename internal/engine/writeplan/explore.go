@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/engine/searching"
 	"github.com/service-conformance/conformance/internal/model/novelty"
 	"github.com/service-conformance/conformance/internal/model/writes"
@@ -98,8 +99,8 @@ func (e *explorer) diagnose(ctx context.Context, t *experimentRun) {
 			t = again
 		}
 		confirmed := false
-		e.confirm(ctx, t, func(t *experimentRun, v check.Violation) {
-			if f, ok := e.search.FindingOf(v); ok {
+		e.confirm(ctx, t, func(t *experimentRun, v invariant.Violation) {
+			if f, ok := e.cp.Invariants().FindingOf(v); ok {
 				e.search.Suspect(f, t.experiment.(*writeSequence).steps)
 			}
 			confirmed = true
@@ -145,7 +146,7 @@ var leakRequirements = ids(
 type triggersByViolation map[string][]*plan.Change
 
 // add narrows the suspected changes of each violation to those that the failed step includes.
-func (all triggersByViolation) add(failed plan.Step, violations []check.Violation) {
+func (all triggersByViolation) add(failed plan.Step, violations []invariant.Violation) {
 	var parts []*plan.Change
 	if failed.Kind == nil {
 		parts = failed.Change.Parts()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -105,7 +106,7 @@ func (t *experimentRun) sendCompetingRequest(ctx context.Context, v writes.Value
 
 func (t *experimentRun) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Service) {
 	if t.search != nil && v.IP.IsValid() { // these requests allocate nothing that the repair loop could release, and their delays would take half of a search's time
-		ctx = check.WithoutDelay(ctx)
+		ctx = invariant.WithoutDelay(ctx)
 	}
 	for _, r := range t.competingRequestsFor(v) {
 		if a := t.sendCompetingRequest(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
@@ -113,7 +114,7 @@ func (t *experimentRun) expectHeld(ctx context.Context, v writes.Value, owner *c
 			if r.resemblance == plan.Namesake {
 				subject += ", by a Service of the same name in another namespace"
 			}
-			t.cp.Violated(a, check.Violation{Breaks: t.requirementsForDuplicate(v, owner, a.Service), Subject: subject, Expected: "the request to be rejected"})
+			t.cp.Violated(a, invariant.Violation{Breaks: t.requirementsForDuplicate(v, owner, a.Service), Subject: subject, Expected: "the request to be rejected"})
 			return // stop here: deleting the competing Service has released the value, so further requests prove nothing
 		}
 	}
@@ -147,11 +148,11 @@ func (t *experimentRun) expectFree(ctx context.Context, v writes.Value, before, 
 		check.ShownFree()
 	case ok:
 	case t.addressUIDs[v] != "" && t.cp.TakenAgain(ctx, v.IP.String(), t.addressUIDs[v]):
-		t.cp.Violated(a, check.Violation{Breaks: ids(spec.AllocFreedStaysFree), Kind: bug.Leaked, Subject: subject, Expected: "the request to be accepted"})
+		t.cp.Violated(a, invariant.Violation{Breaks: ids(spec.AllocFreedStaysFree), Kind: bug.Leaked, Subject: subject, Expected: "the request to be accepted"})
 	default:
 		if v == (writes.Value{Port: t.sharedPort}) {
 			t.abandonSharedPort()
 		}
-		t.recordRejection(a, check.Violation{Breaks: t.requirementsForLeak(v, before, after), Subject: subject, Within: releaseLag})
+		t.recordRejection(a, invariant.Violation{Breaks: t.requirementsForLeak(v, before, after), Subject: subject, Within: releaseLag})
 	}
 }

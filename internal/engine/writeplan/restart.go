@@ -25,7 +25,7 @@ func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	cp.Restart(ctx)
 	check.Deciding(func() {
 		for _, t := range owners {
-			for _, v := range cp.Trial(func() { t.checkHeldAndReleasedValues(ctx, t.env.Stored, t.env.Stored) }) {
+			for _, v := range cp.Invariants().Trial(func() { t.checkHeldAndReleasedValues(ctx, t.env.Stored, t.env.Stored) }) {
 				r.report(t, v)
 			}
 			t.cleanUp(ctx)

@@ -128,7 +128,7 @@ func newRunner(cp *check.ControlPlane) *runner {
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.
 func (r *runner) supports(c plan.Case) bool {
-	families := len(r.cp.Model().Families)
+	families := len(r.cp.Invariants().Model().Families)
 	return (!c.DualStack() || families == 2) && (!c.Change.SingleStack || families == 1) &&
 		!slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) || r.withoutNodePorts && f == spec.FeatureNodePort }) && r.versionSupports(c.Change)
 }

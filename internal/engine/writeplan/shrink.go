@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
@@ -111,7 +112,7 @@ func (r *runner) shrinkWhile(ctx context.Context, t *experimentRun, mayTry func(
 }
 
 func (t *experimentRun) dropReportedViolations() {
-	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
+	t.newViolations = slices.DeleteFunc(t.newViolations, func(v invariant.Violation) bool {
 		reported := t.reportedKeys[t.keyOf(v)]
 		if reported {
 			t.repeatedViolations = append(t.repeatedViolations, v)
@@ -125,15 +126,15 @@ func (t *experimentRun) dropReportedViolations() {
 func (t *experimentRun) dropViolationsExplainedBy(simpler *experimentRun) {
 	t.dropReportedViolations()
 	before := len(t.newViolations)
-	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
-		return t.experiment.isComposed() && slices.ContainsFunc(simpler.repeatedViolations, func(w check.Violation) bool {
+	t.newViolations = slices.DeleteFunc(t.newViolations, func(v invariant.Violation) bool {
+		return t.experiment.isComposed() && slices.ContainsFunc(simpler.repeatedViolations, func(w invariant.Violation) bool {
 			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind && highestRequirementLevel(w) >= highestRequirementLevel(v)
 		})
 	})
 	t.hasExplainedViolation = t.hasExplainedViolation || len(t.newViolations) < before
 }
 
-func highestRequirementLevel(v check.Violation) (highest int) {
+func highestRequirementLevel(v invariant.Violation) (highest int) {
 	for _, id := range v.Breaks {
 		highest = max(highest, bug.Level(id))
 	}
@@ -145,15 +146,15 @@ func highestRequirementLevel(v check.Violation) (highest int) {
 const requiredRejections = 6
 
 // confirm passes on the violations of run t: a wrong rejection only if it repeats in reruns, and any other violation at once.
-func (r *runner) confirm(ctx context.Context, t *experimentRun, confirmed func(*experimentRun, check.Violation)) {
+func (r *runner) confirm(ctx context.Context, t *experimentRun, confirmed func(*experimentRun, invariant.Violation)) {
 	runs := requiredRejections
 	if t.cases[0].Static { // rerun less often: this case uses the scarce IPs and ports of the static band, which no other check can be holding
 		runs = 2
 	}
 	for run, pending := 1, t.newViolations; ; run++ {
-		var repeated []check.Violation
+		var repeated []invariant.Violation
 		for _, v := range t.newViolations {
-			always := slices.ContainsFunc(pending, func(w check.Violation) bool { return w.Key() == v.Key() })
+			always := slices.ContainsFunc(pending, func(w invariant.Violation) bool { return w.Key() == v.Key() })
 			if !t.keysNeedingRepeat[v.Key()] || always && run == runs {
 				confirmed(t, v)
 			} else if always {
@@ -173,7 +174,7 @@ func (r *runner) confirm(ctx context.Context, t *experimentRun, confirmed func(*
 }
 
 // keyOf identifies the bug behind v. A search goes on after a known bug, which must not stand in for another with the same symptom.
-func (r *runner) keyOf(v check.Violation) string {
+func (r *runner) keyOf(v invariant.Violation) string {
 	if r.search != nil && r.search.IsKnown(v) {
 		return "known " + v.Key()
 	}
@@ -181,14 +182,14 @@ func (r *runner) keyOf(v check.Violation) string {
 }
 
 // report reports violation v of run t, unless its bug has been reported.
-func (r *runner) report(t *experimentRun, v check.Violation) {
+func (r *runner) report(t *experimentRun, v invariant.Violation) {
 	key := r.keyOf(v)
 	if r.reportedKeys[key] {
 		return
 	}
 	if r.reportedKeys[key] = true; r.search == nil {
-		r.cp.Report(v)
-	} else if f, ok := r.search.FindingOf(v); ok {
+		r.cp.Invariants().Report(v)
+	} else if f, ok := r.cp.Invariants().FindingOf(v); ok {
 		r.search.Report(f, t.experiment.(*writeSequence).steps)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -79,11 +80,11 @@ func TestEachLeakFailsItsOwnRequirement(t *testing.T) {
 }
 
 func TestAShouldDoesNotExplainAMust(t *testing.T) {
-	should := check.Violation{Breaks: ids(spec.APINodePortKept), Field: "spec.ports[0].nodePort"}
-	must := check.Violation{Breaks: ids(spec.APINodePortKept, spec.APITypeChange), Field: "spec.ports[1].nodePort"}
-	explains := func(simpler, composed check.Violation) bool {
-		failed := &experimentRun{runner: newRunner(nil), experiment: &writeSequence{}, newViolations: []check.Violation{composed}}
-		failed.dropViolationsExplainedBy(&experimentRun{repeatedViolations: []check.Violation{simpler}})
+	should := invariant.Violation{Breaks: ids(spec.APINodePortKept), Field: "spec.ports[0].nodePort"}
+	must := invariant.Violation{Breaks: ids(spec.APINodePortKept, spec.APITypeChange), Field: "spec.ports[1].nodePort"}
+	explains := func(simpler, composed invariant.Violation) bool {
+		failed := &experimentRun{runner: newRunner(nil), experiment: &writeSequence{}, newViolations: []invariant.Violation{composed}}
+		failed.dropViolationsExplainedBy(&experimentRun{repeatedViolations: []invariant.Violation{simpler}})
 		return len(failed.newViolations) == 0
 	}
 	if explains(should, must) || !explains(must, should) {

@@ -31,7 +31,7 @@ type freeValueSource struct {
 // env returns a plan.Env that supplies fresh cluster IPs and node ports. If the parameter static is true, they come from the lower bands.
 func (s *freeValueSource) env(ctx context.Context, static bool) *plan.Env {
 	cp, ips, ports := s.cp, map[string]string{}, map[string]int32{}
-	e := &plan.Env{Families: [2]corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}, PolicyOfExternalIPs: cp.Model().PolicyOfExternalIPs}
+	e := &plan.Env{Families: [2]corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}, PolicyOfExternalIPs: cp.Invariants().Model().PolicyOfExternalIPs}
 	e.NodePorts.First, e.NodePorts.Last = cp.NodePorts()
 	e.IP = func(purpose string, family corev1.IPFamily) string {
 		purpose += string(family)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -43,7 +44,7 @@ type experimentRun struct {
 	addressUIDs map[writes.Value]types.UID
 
 	// These hold the run's violations, split by whether the check has already reported them.
-	newViolations, repeatedViolations []check.Violation
+	newViolations, repeatedViolations []invariant.Violation
 	// keysNeedingRepeat holds the keys of the violations that are reported only if they occur again in a rerun.
 	keysNeedingRepeat map[string]bool
 	// hasExplainedViolation is set if a violation was dropped because a run with simpler writes had the same symptom.
@@ -57,7 +58,7 @@ func (t *experimentRun) begin(ctx context.Context, cases ...plan.Case) {
 
 func (r *runner) runExperiment(ctx context.Context, e experiment, isThorough bool) *experimentRun {
 	t := &experimentRun{runner: r, experiment: e, isThorough: isThorough, keysNeedingRepeat: map[string]bool{}}
-	t.newViolations = r.cp.Trial(func() {
+	t.newViolations = r.cp.Invariants().Trial(func() {
 		e.run(ctx, t)
 		t.cleanUp(ctx)
 	})
@@ -66,11 +67,11 @@ func (r *runner) runExperiment(ctx context.Context, e experiment, isThorough boo
 }
 
 func (t *experimentRun) recordValidRequestRejected(a check.Response, subject string, breaks ...spec.ID) {
-	t.recordRejection(a, check.Violation{Breaks: breaks, Subject: subject})
+	t.recordRejection(a, invariant.Violation{Breaks: breaks, Subject: subject})
 }
 
 // recordRejection completes and records the violation of a rejected request, which counts only if it repeats.
-func (t *experimentRun) recordRejection(a check.Response, v check.Violation) {
+func (t *experimentRun) recordRejection(a check.Response, v invariant.Violation) {
 	v.Field, v.Expected = cmp.Or(a.Fields()...), "the request to be accepted"
 	t.keysNeedingRepeat[v.Key()] = true
 	t.cp.Violated(a, v)
@@ -153,7 +154,7 @@ func (t *experimentRun) createServiceUnderTest(ctx context.Context) bool {
 		t.cp.Delete(ctx, t.manifest.Name)
 		a = t.cp.Get(ctx, t.manifest.Name)
 		if a.Service == nil {
-			t.cp.Violated(a, check.Violation{Breaks: ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps), Subject: "a deleted Service with a finalizer", Expected: "it still exists"})
+			t.cp.Violated(a, invariant.Violation{Breaks: ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps), Subject: "a deleted Service with a finalizer", Expected: "it still exists"})
 			return false
 		}
 		t.env.Stored = a.Service
@@ -195,20 +196,20 @@ func (t *experimentRun) write(ctx context.Context, c plan.Case) bool {
 	case a.Service != nil && t.avoidedConflict(c, a.Service):
 		return t.recreateServiceUnderTest(ctx)
 	case c.Obstacle == plan.ValueInUse && a.Service != nil:
-		t.cp.Violated(a, check.Violation{
+		t.cp.Violated(a, invariant.Violation{
 			Breaks: requirementsForConflict(*t.contestedValue, a.Service), Subject: "an update that requests " + t.contestedValue.String() + ", which another Service holds",
 			Expected: "the request to be rejected",
 		})
 		return false
 	case c.Change.Invalid && a.Accepted():
-		t.cp.Violated(a, check.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
+		t.cp.Violated(a, invariant.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
 		return c.Obstacle == plan.DryRun || t.recreateServiceUnderTest(ctx)
 	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayGetInternalError(c):
-		v := check.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
+		v := invariant.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
 		t.keysNeedingRepeat[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
-		t.cp.Violated(a, check.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.description, Expected: "the request to be rejected"})
+		t.cp.Violated(a, invariant.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.description, Expected: "the request to be rejected"})
 		return t.recreateServiceUnderTest(ctx)
 	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
 	case c.Obstacle == plan.DryRun && isAllocationError(a): // tolerate this: kube-apiserver only simulates allocation in a dry run, and separate checks test that
@@ -276,7 +277,7 @@ func (t *experimentRun) verifyExistence(ctx context.Context) (_ *corev1.Service,
 	deleted := c.Persists() && (c.Change.Includes(plan.RemoveFinalizer) && c.Kind.Terminating || c.Change == plan.Deletion && len(t.manifest.Finalizers) == 0)
 	if deleted != (a.Service == nil) {
 		expected := map[bool]string{true: "it is gone", false: "it still exists"}[deleted]
-		t.cp.Violated(a, check.Violation{Breaks: requirementsForWrongExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})
+		t.cp.Violated(a, invariant.Violation{Breaks: requirementsForWrongExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})
 		return nil, false
 	}
 	return a.Service, true

@@ -228,3 +228,8 @@ const (
 	SessionLasts   Spread = "lasts"
 	SessionExpires Spread = "expires"
 )
+
+// Matching returns the condition that the subject matches a regular expression.
+func Matching(subject, pattern string) Condition {
+	return Condition{Subject: subject, Operator: Matches, Value: pattern}
+}
