@@ -9,7 +9,9 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/sample"
 	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/check/topology"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -25,7 +27,7 @@ type casePoller struct {
 	timedOutPrechecks map[int][]candidate.Outcome
 	// mayPassByChance marks the cases that failed an earlier poll, and so need more requests to confirm a pass.
 	mayPassByChance []bool
-	histories       []caseHistory // one for each case
+	histories       []sample.History // one for each case
 	// stages holds each case's progress: precheck passed, all requests passed, or confirmed. It is nil unless there are more than manyCasesThreshold cases.
 	stages []pollStage
 	// isAnyNodeLagging cheaply tests whether some node's proxy has yet to apply the awaited change. The field is nil if all cases must be sent to find out.
@@ -85,7 +87,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 		cases = n.withSampleSizes(cases)
 	}
 	p := &casePoller{Network: n, cases: cases, timeLimit: within, precheckTimeout: firstPrecheckTimeout}
-	p.mayPassByChance, p.histories = make([]bool, len(cases)), make([]caseHistory, len(cases))
+	p.mayPassByChance, p.histories = make([]bool, len(cases)), make([]sample.History, len(cases))
 	for i := range cases {
 		p.probes = append(p.probes, cases[i].probe())
 		if within == 0 && !cases[i].Want.Silent {
@@ -124,7 +126,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 		state.RecordConvergence(what, p.elapsed) // p.elapsed excludes the last poll, which began after the cases had converged
 		state.NoteProxyLatency(p.elapsed)
 	}
-	n.verifyClientsExpectingNoReply(ctx, cases)
+	n.controls.VerifySilence(ctx, controlCases(cases, nil))
 	n.noteServedPaths(cases)
 	return p.outcomes, nil, r
 }
@@ -228,9 +230,9 @@ func (p *casePoller) newTimeoutExtender(ctx context.Context, what string) func(t
 	var forStartup time.Duration
 	done := p.timeLimit == 0 || p.virtual // on a virtual clock, no node can be slow
 	return func(limit time.Duration) time.Duration {
-		p.verifyClientsExpectingNoReply(ctx, p.cases)
+		p.controls.VerifySilence(ctx, controlCases(p.cases, nil))
 		p.verifyUnansweredClients(ctx, p.sent, p.outcomes)
-		p.verifyNoCatchAllResponder(ctx, p.sent, p.outcomes)
+		p.controls.VerifyNoCatchAllResponder(ctx, controlCases(p.sent, p.outcomes))
 		if done {
 			return 0
 		}
@@ -252,7 +254,7 @@ const fullPollInterval = time.Second
 func (p *casePoller) setLaggingNodeTest(unmet []int, stillUnmet func([]int) []int) {
 	nodes := map[string]bool{}
 	unmet = slices.DeleteFunc(unmet, func(i int) bool {
-		node := p.handlingNode(&p.cases[i])
+		node := p.topology.HandlingNode(p.cases[i].From, p.cases[i].To)
 		known := nodes[node]
 		nodes[node] = true
 		return known
@@ -352,4 +354,81 @@ func elementsAt[T any](all []T, indexes []int) []T {
 		some[k] = all[i]
 	}
 	return some
+}
+
+// verifyNoFirewallEarly tests for a firewall early, after a tenth of the time limit, so that a blocked check need not wait for the whole limit.
+// It tests only cases whose first request timed out, over a protocol that was found to be blocked before the run.
+func (p *casePoller) verifyNoFirewallEarly(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	if p.hasTestedFirewall || p.elapsed < p.timeLimit/10 {
+		return
+	}
+	var cases []Case
+	var outcomes [][]candidate.Outcome
+	for i := range p.cases {
+		if p.timedOutPrechecks[i] != nil && slices.Contains(p.description.BlockedProtocols, string(p.probes[i].Protocol)) {
+			cases, outcomes = append(cases, p.cases[i]), append(outcomes, p.timedOutPrechecks[i])
+		}
+	}
+	p.hasTestedFirewall = len(cases) > 0
+	p.controls.VerifyNoFirewall(ctx, controlCases(cases, outcomes))
+}
+
+// isCheap reports whether a case can afford many requests: none of them is paced, large or allowed to time out.
+func (c *Case) isCheap() bool {
+	return !c.Want.Silent && c.interval == 0 && c.Payload == 0 && c.Wire == "" && !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}})
+}
+
+// maxSampledBackends bounds the sample of a case in a check with many backends. Such a check sets its own sample size.
+const maxSampledBackends = 8
+
+// withSampleSizes gives the cases enough requests to find a bug that affects only one backend: an expected backend that the traffic does not reach
+// correctly, or another of the check's backends that answers too. It skips the cases that set Shots, and flows, which stay with one backend.
+func (n *Network) withSampleSizes(cases []Case) []Case {
+	running := len(slices.DeleteFunc(n.topology.Pods(), func(p topology.Pod) bool { return !p.IsBackend() }))
+	cases = slices.Clone(cases)
+	for i := range cases {
+		c := &cases[i]
+		choices := min(c.Want.backends+1, running, maxSampledBackends)
+		if choices > 1 && c.Shots == 0 && c.Connection == "" && c.SourcePort == 0 && c.isCheap() && !n.topology.IsPodAddress(c.To) {
+			c.Shots = max(c.Want.Shots, TrialsUntil(1/float64(choices)))
+		}
+	}
+	return cases
+}
+
+// streakBatchSize is how many requests of a case are sent before their results are examined.
+const streakBatchSize = 8 * retryBatchSize
+
+// confirmRelapsedCases reports whether the cases that have relapsed are now right often enough in a row. The requests have long timeouts and are
+// retransmitted, so a lost packet does not count, and a request that still fails gets no second try.
+func (p *casePoller) confirmRelapsedCases(ctx context.Context) bool {
+	ginkgo.GinkgoHelper()
+	for {
+		open := slices.DeleteFunc(indexesUpTo(len(p.cases)), func(i int) bool { return p.histories[i].Missing() == 0 })
+		if len(open) == 0 {
+			return true
+		}
+		sent, outcomes := slices.Clone(p.cases), slices.Clone(p.outcomes)
+		for _, i := range open {
+			sent[i].Want, _ = sent[i].Want.weakened()
+			outcomes[i] = make([]candidate.Outcome, min(p.histories[i].Missing(), streakBatchSize))
+		}
+		p.resend(ctx, sent, open, outcomes)
+		p.addToHistories(open, elementsAt(outcomes, open))
+		if unmet := unmetIndexes(open, elementsAt(sent, open), elementsAt(outcomes, open)); len(unmet) > 0 {
+			p.advanceStage(stagePassConfirmed, nil, unmet)
+			p.sent, p.outcomes = sent, outcomes
+			return false
+		}
+	}
+}
+
+// addToHistories adds outcomes[k] to the history of the case with the index indexes[k].
+func (p *casePoller) addToHistories(indexes []int, outcomes [][]candidate.Outcome) {
+	for k, i := range indexes {
+		if still, ok := p.cases[i].Want.recheckExpectation(); ok && p.cases[i].isCheap() {
+			p.histories[i].Add(still.Met, outcomes[k])
+		}
+	}
 }

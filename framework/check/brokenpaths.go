@@ -12,7 +12,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/control"
 	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/check/topology"
 	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
@@ -93,7 +95,7 @@ func (n *Network) pathStatus(c *Case) (works, known bool) {
 
 func (n *Network) isPathBroken(c *Case) bool {
 	works, known := n.pathStatus(c)
-	return known && !works && !n.isPodAddress(c.To)
+	return known && !works && !n.topology.IsPodAddress(c.To)
 }
 
 func isAnsweredByPod(o candidate.Outcome) bool {
@@ -114,7 +116,7 @@ func (n *Network) pathWorksPartly(c *Case, outcomes []candidate.Outcome) bool {
 func (n *Network) mayBeBrokenPath(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.pathStatus(c)
-	if c.From.Balanced || n.isPodAddress(c.To) {
+	if c.From.Balanced || n.topology.IsPodAddress(c.To) {
 		return false
 	}
 	if known || (c.Want.Silent || !p.isNonFirstPort) && slices.ContainsFunc(outcomes, isAnsweredByPod) {
@@ -132,8 +134,8 @@ func (n *Network) caseForPlainService(c Case, pod candidate.Client) Case {
 	if c.Protocol == corev1.ProtocolSCTP {
 		c.Protocol = corev1.ProtocolTCP
 	}
-	onNode := n.isNodePort(&c)
-	if n.ownNodes == 0 && familyOf(c.To.Addr()) == n.PrimaryFamily() && (!onNode || n.sharedNodeWithAddress(c.To.Addr()) != "") {
+	onNode := n.topology.IsNodePort(c.To, c.Path)
+	if n.ownNodes == 0 && topology.FamilyOf(c.To.Addr()) == n.PrimaryFamily() && (!onNode || n.topology.SharedNodeWithAddress(c.To.Addr()) != "") {
 		return c
 	}
 	c.From = map[string]candidate.Client{"pod": pod, "host": Host(n.Node(0)), "external": Outside(n.Node(0))}[n.pathOf(&c).client]
@@ -230,7 +232,7 @@ func (n *Network) createPlainService(ctx context.Context, p trafficPath, pods []
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
 	svc.Spec.Selector = nil
 	if p.isNonFirstPort {
-		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, closedPort)) // no backend listens here
+		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, control.ClosedPort)) // no backend listens here
 	}
 	switch p.destinationKind {
 	case spec.FeatureNodePort:

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"context"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/state"
-	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -111,11 +109,11 @@ func (n *Network) unclaimedPrerequisite(c *Case) string {
 		return n.featuresOfCase(c)[i]
 	}
 	switch {
-	case n.isPodAddress(c.To): // host access and hairpin support, tested below, matter only for Services
+	case n.topology.IsPodAddress(c.To): // host access and hairpin support, tested below, matter only for Services
 		return ""
 	case c.From.Node != "" && !n.isHTTPRequestToNode(c) && n.Declared(spec.HostAccess) != "served":
 		return string(spec.HostAccess)
-	case n.isBackend(c.From.Pod) && !n.declaresHairpinFor(c.To.Addr()):
+	case n.topology.Pod(c.From.Pod).IsBackend() && !n.declaresHairpinFor(c.To.Addr()):
 		return string(spec.Hairpin)
 	}
 	return ""
@@ -128,7 +126,7 @@ func (n *Network) featuresOfCase(c *Case) (features []string) {
 	case corev1.ProtocolSCTP:
 		features = append(features, spec.FeatureSCTP)
 	}
-	if n.isNodePort(c) {
+	if n.topology.IsNodePort(c.To, c.Path) {
 		features = append(features, spec.FeatureNodePort)
 	}
 	n.mu.Lock()
@@ -165,44 +163,9 @@ func (n *Network) featureSetsOfFailedCases(cases []Case, outcomes [][]candidate.
 	return kinds
 }
 
-// isPodAddress reports whether an address belongs to a pod of the check. For a host-network pod, the port must match too.
-func (n *Network) isPodAddress(to netip.AddrPort) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.ContainsFunc(n.pods, func(p candidate.Pod) bool {
-		listens := func(port candidate.PodPort) bool { return port.Number == int(to.Port()) }
-		return slices.Contains(p.Addresses, to.Addr()) && (!p.HostNetwork || slices.ContainsFunc(p.Ports, listens))
-	})
-}
-
-// isBackend reports whether a pod can be an endpoint of a Service: it has ports and is not just a client.
-func (n *Network) isBackend(name candidate.PodName) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return !n.sharedPods[name] && !n.clientPods[name] && slices.ContainsFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == name && len(p.Ports) > 0 })
-}
-
-// isNodePort reports whether a case is sent to a node port. Port 0 counts: it comes from a Service that was given no node port.
-func (n *Network) isNodePort(c *Case) bool {
-	if c.To.Port() == 0 || c.Path != "" || !n.isNodeAddress(c.To.Addr()) {
-		return c.To.Port() == 0
-	}
-	first, last := n.NodePorts()
-	return int(c.To.Port()) >= first && int(c.To.Port()) <= last
-}
-
 // isHTTPRequestToNode reports whether a case is an HTTP request to a node itself, such as for the health of its proxy.
 func (n *Network) isHTTPRequestToNode(c *Case) bool {
-	return c.Path != "" && n.isNodeAddress(c.To.Addr())
-}
-
-func (n *Network) isNodeAddress(a netip.Addr) bool {
-	n.mu.Lock()
-	own := slices.Clone(n.nodes)
-	n.mu.Unlock()
-	return a.IsLoopback() || slices.ContainsFunc(append(own, n.plane.Nodes()...), func(node candidate.Node) bool {
-		return slices.Contains(node.Addresses, a) || slices.Contains(node.SecondaryAddresses, a)
-	})
+	return c.Path != "" && n.topology.IsNodeAddress(c.To.Addr())
 }
 
 // declaresHairpinFor reports whether the implementation declares that a backend can reach itself through the Service address a.
@@ -213,22 +176,6 @@ func (n *Network) declaresHairpinFor(a netip.Addr) bool {
 	isClusterIP = isClusterIP || slices.ContainsFunc(n.plane.ServiceCIDRs(), func(cidr netip.Prefix) bool { return cidr.Contains(a) })
 	served := n.Declared(spec.Hairpin)
 	return served == "every-address" || served == "cluster-ip" && isClusterIP
-}
-
-// Watcher returns a client for observing whether a node has applied a change. That is the given client, unless it uses the host network and the proxy
-// does not serve such clients or the cluster forbids them. The result is then a client pod on the same node, which the check may already be using.
-func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
-	ginkgo.GinkgoHelper()
-	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !harness.Admission().Restricts(environment.NoHostNetwork) && !hostAccessIsMissing() {
-		return client
-	}
-	n.mu.Lock()
-	clients := slices.DeleteFunc(slices.Clone(n.pods), func(p candidate.Pod) bool { return p.Node != client.Node || !n.sharedPods[p.PodName] })
-	n.mu.Unlock()
-	if len(clients) > 0 {
-		return FromPod(clients[0])
-	}
-	return n.ClientPod(ctx, client.Node)
 }
 
 // CanTest reports whether the requirements apply to the implementation, and the environment can test them.

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/state"
-	"github.com/service-conformance/conformance/internal/check/workspace"
+	"github.com/service-conformance/conformance/internal/check/topology"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/environment"
 )
@@ -47,11 +47,10 @@ func networkClaiming(t *testing.T, declarations map[spec.Declarable]string, feat
 	t.Cleanup(func() { harness.Active.Features = before })
 	harness.Active.Features = append([]string{}, features...)
 	node := candidate.Node{Name: "node-1", Addresses: []netip.Addr{netip.MustParseAddr("172.30.1.1")}}
-	return &Network{
-		ControlPlane:   &ControlPlane{workspace: &workspace.Workspace{Lease: leaseWithNodePorts{}}, description: candidate.Description{Declarations: declarations}},
-		plane:          planeWithNodes{nodes: []candidate.Node{node}},
-		usedClusterIPs: map[string]bool{"10.0.0.1": true}, sharedPods: map[candidate.PodName]bool{}, clientPods: map[candidate.PodName]bool{},
-	}
+	cp := &ControlPlane{declared: &Declaration{}, description: candidate.Description{Declarations: declarations}}
+	n := newNetwork(cp, planeWithNodes{nodes: []candidate.Node{node}})
+	n.usedClusterIPs["10.0.0.1"] = true
+	return n
 }
 
 type planeWithNodes struct {
@@ -65,9 +64,9 @@ func (planeWithNodes) ServiceCIDRs() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}
 }
 
-type leaseWithNodePorts struct{ candidate.ControlPlane }
+func (planeWithNodes) ExternalAddresses() []netip.Addr { return nil }
 
-func (leaseWithNodePorts) NodePorts() (first, last int) { return 30000, 32767 }
+func (planeWithNodes) NodePorts() (first, last int) { return 30000, 32767 }
 
 // Unclaimed features are removed from a Service. A case that targets a removed external IP must still be known to need that feature.
 func TestServicesAreExposedAsClaimed(t *testing.T) {
@@ -119,7 +118,9 @@ func TestCasesWithinClaims(t *testing.T) {
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("172.30.1.1:30080")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}, features: []string{spec.FeatureNodePort}, want: string(spec.Hairpin)},
 	} {
 		n := networkClaiming(t, test.declarations, test.features...)
-		n.pods, n.clientPods[sender] = pods, true
+		for _, pod := range pods {
+			n.topology.AddPod(topology.Pod{Pod: pod, Client: pod.PodName == sender})
+		}
 		if got := n.unclaimedPrerequisite(&test.c); got != test.want {
 			t.Errorf("%s to %s/%s is beyond %q, want %q", test.c.From, test.c.To, test.c.Protocol, got, test.want)
 		}

@@ -3,14 +3,15 @@ package check
 import (
 	"context"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/control"
 	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/check/topology"
 	"github.com/service-conformance/conformance/internal/result/history"
 )
 
@@ -19,7 +20,7 @@ import (
 const LossTimeout = 15 * time.Second
 
 // During sends the probe repeatedly while change runs, and at least once before and once after it. It returns the outcomes in
-// order. A connection whose SYN was lost can count as Dropped even if a retransmission was answered; see markLostSYNsDropped.
+// order. A connection whose SYN was lost can count as Dropped even if a retransmission was answered; see control.MarkLostSYNsDropped.
 func (n *Network) During(ctx context.Context, probe candidate.Probe, change func()) []candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if probe.Protocol == "" {
@@ -32,16 +33,16 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 		return n.sendDuringChange(ctx, n.Send, probe, change)
 	}
 	probe = n.withAvailableClients([]candidate.Probe{probe})[0]
-	if n.isUnroutedExternalClient(probe.From) { // this client cannot reach pod IPs, so no control request can show that the proxy caused a retransmission
+	if n.controls.IsUnrouted(probe.From) { // this client cannot reach pod IPs, so no control request can show that the proxy caused a retransmission
 		return n.sendDuringChange(ctx, n.Send, probe, change)
 	}
-	control := candidate.Probe{From: probe.From, To: n.stablePodAddress(ctx, probe.From, probe.To), Protocol: probe.Protocol, Timeout: probe.Timeout}
+	direct := candidate.Probe{From: probe.From, To: n.stablePodAddress(ctx, probe.From, probe.To), Protocol: probe.Protocol, Timeout: probe.Timeout}
 	var outcomes []candidate.Outcome
-	controls := n.sendDuringChange(ctx, n.send, control, func() {
+	controls := n.sendDuringChange(ctx, n.send, direct, func() {
 		ginkgo.GinkgoHelper()
 		outcomes = n.sendDuringChange(ctx, n.Send, probe, change)
 	})
-	counted := markLostSYNsDropped(outcomes, controls)
+	counted := control.MarkLostSYNsDropped(outcomes, controls)
 	for i := range counted {
 		if counted[i].Result != outcomes[i].Result {
 			n.log.Add(history.Lost{Probe: probe, Start: outcomes[i].Start})
@@ -50,52 +51,15 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	return counted
 }
 
-// markLostSYNsDropped returns the outcomes, with Dropped for connections that were answered only after a SYN retransmission. It leaves a connection alone
-// if a concurrent control request to a pod IP was also delayed or lost, because then the machine is at fault. A single retransmission in the whole
-// series is only recorded, since any network can lose a packet. An outage of over a second causes at least two.
-func markLostSYNsDropped(outcomes, controls []candidate.Outcome) []candidate.Outcome {
-	var repeated []int
-	for i, o := range outcomes {
-		excused := slices.ContainsFunc(controls, func(c candidate.Outcome) bool {
-			return (c.Repeated > 0 || c.Result != candidate.Answered || c.Duration >= synRetransmitDelay) && overlapInTime(o, c)
-		})
-		if o.Repeated > 0 && !excused {
-			repeated = append(repeated, i)
-		}
-	}
-	if len(repeated) == 0 {
-		return outcomes
-	}
-	Record("retransmissions", "%d of %d connections lost their first packet; none of %d concurrent connections to a pod IP did", len(repeated), len(outcomes), len(controls))
-	if len(repeated) == 1 && outcomes[repeated[0]].Repeated == 1 {
-		return outcomes
-	}
-	outcomes = slices.Clone(outcomes)
-	for _, i := range repeated {
-		o := outcomes[i]
-		outcomes[i] = candidate.Outcome{Result: candidate.Dropped, Start: o.Start, Duration: o.Duration, Repeated: o.Repeated}
-	}
-	return outcomes
-}
-
-// synRetransmitDelay is how long TCP waits before it first retransmits a SYN. A request that took this long may have stalled while connecting.
-const synRetransmitDelay = time.Second
-
-// overlapInTime reports whether two requests were in flight at the same time, give or take a second.
-func overlapInTime(a, b candidate.Outcome) bool {
-	const slack = time.Second
-	return a.Start.Before(b.Start.Add(b.Duration+slack)) && b.Start.Before(a.Start.Add(a.Duration+slack))
-}
-
 // stablePodAddress returns the address of a pod that backs no Service, so the check's changes do not affect requests to it. The address has
 // the IP family of the parameter like. If possible, the pod is not on the client's node, because most backends are not either.
 func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, like netip.AddrPort) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	pod := n.stablePod(ctx, n.otherNode(from))
-	if n.stopsAtGateway(ctx, from, pod, familyOf(like.Addr())) {
+	if n.controls.StopsAtGateway(ctx, from, pod, topology.FamilyOf(like.Addr())) {
 		pod = n.stablePod(ctx, from.Gateway)
 	}
-	return controlAddress(pod, like.Addr())
+	return control.PodAddress(pod, like.Addr())
 }
 
 func (n *Network) stablePod(ctx context.Context, node string) candidate.Pod {
@@ -110,25 +74,6 @@ func (n *Network) stablePod(ctx context.Context, node string) candidate.Pod {
 		n.mu.Unlock()
 	}
 	return pod
-}
-
-func (n *Network) otherNode(from candidate.Client) string {
-	if n.nodeOf(from) != n.Node(0) {
-		return n.Node(0)
-	}
-	return n.Node(1)
-}
-
-// nodeOf returns the node that a client runs on or, for an external client, its gateway node.
-func (n *Network) nodeOf(from candidate.Client) string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, p := range n.pods {
-		if p.PodName == from.Pod {
-			return p.Node
-		}
-	}
-	return from.Node + from.Gateway // at most one of the two is set
 }
 
 // sendDuringChange sends the probe once before it calls change, repeatedly while change runs, and once afterwards.

@@ -41,21 +41,27 @@ func Must(err error) {
 
 // LeaveUnjudged ends the check as not tested: the requirement applies, but this run cannot test it. The first argument tells the
 // user what would make it testable, such as BySlow, and may be empty.
-func LeaveUnjudged(by, format string, args ...any) { state.LeaveOut("", by, format, args...) }
+func LeaveUnjudged(by, format string, args ...any) {
+	ginkgo.GinkgoHelper()
+	state.LeaveOut("", by, format, args...)
+}
 
 // DoesNotBind ends the check as not applicable: the requirement does not apply to this implementation.
 func DoesNotBind(format string, args ...any) {
+	ginkgo.GinkgoHelper()
 	state.Skip(verdict.Unsupported, fmt.Sprintf(format, args...))
 }
 
 // NeedOtherServiceCIDR ends the check as not tested, because the Service CIDR is unsuitable. The first argument describes a
 // suitable CIDR, such as "of at most a /20", and is appended to the advice "another --service-cidr".
 func NeedOtherServiceCIDR(which, format string, args ...any) {
+	ginkgo.GinkgoHelper()
 	state.LeaveOut(verdict.OtherServiceCIDR, strings.TrimSpace(result.ByAnotherRange+" "+which), format, args...)
 }
 
 // NeedSlow ends the check as not tested, unless the run asks for slow checks. If faster checks test the same requirement, see Deepens.
 func NeedSlow(format string, args ...any) {
+	ginkgo.GinkgoHelper()
 	if !harness.Active.Slow {
 		state.LeaveOut(verdict.NeedsSlow, result.BySlow, format, args...)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/control"
 	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/result/history"
 )
@@ -119,7 +120,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 
 // recordCasePassed records that case c passed, as evidence for its network path and for the requirement that it tests.
 func (n *Network) recordCasePassed(c *Case, outcomes []candidate.Outcome) {
-	if slices.ContainsFunc(outcomes, isAnsweredByPod) && !n.isPodAddress(c.To) && !n.isPathBroken(c) {
+	if slices.ContainsFunc(outcomes, isAnsweredByPod) && !n.topology.IsPodAddress(c.To) && !n.isPathBroken(c) {
 		n.notePathWorks(c, true)
 	}
 	switch {
@@ -156,7 +157,7 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	outcomes, err := n.plane.Send(ctx, probes)
 	endCheckOnError(err, "send probes")
 	for i, os := range outcomes {
-		n.noteOpenPath(&probes[i], os)
+		n.controls.NoteOpenPath(&probes[i], os)
 		for _, o := range os {
 			if o.Result == candidate.Broken {
 				Abort("the test client (%s) could not send to %s/%s: %s", probes[i].From, probes[i].To, probes[i].Protocol, o.Error)
@@ -166,7 +167,7 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 			}
 		}
 	}
-	if passedWithoutFragments(probes, outcomes) {
+	if control.PassedWithoutFragments(probes, outcomes) {
 		LeaveUnjudged("a pod network with a lower MTU", "the MTU of the pod network is so high that datagrams are not fragmented")
 	}
 	return outcomes

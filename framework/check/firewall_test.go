@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", 
 			net.description.Preexisting = true
 			first, _ := net.NodePorts()
 			node := netip.MustParseAddr("192.0.2.1")
-			net.plane = planeWithNodeAddress{net.plane, node}
+			net.topology.Plane = planeWithNodeAddress{net.plane, node}
 			working, broken := netip.AddrPortFrom(node, uint16(first)), netip.AddrPortFrom(node, uint16(first+1))
 			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				switch {
@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", 
 			}
 			net.send(ctx, candidate.Probe{From: Host("node-0"), To: working, Protocol: earlier, Count: 1})
 			cases := []Case{{From: Host("node-0"), To: broken, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))}}
-			net.verifyNoFirewall(ctx, cases, [][]candidate.Outcome{{outcomeWith(candidate.Dropped)}})
+			net.controls.VerifyNoFirewall(ctx, controlCases(cases, [][]candidate.Outcome{{outcomeWith(candidate.Dropped)}}))
 			ginkgo.Fail("dropped")
 		}, want)
 	}

@@ -2,11 +2,13 @@ package check
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/history"
 )
 
 type fixedResultDataPlane struct {
@@ -30,7 +32,7 @@ func TestARejectionIsRetriedIfTheClientGotNoICMPErrorAtAll(t *testing.T) {
 		}{
 			{candidate.Dropped, candidate.Refused, true}, {candidate.Dropped, candidate.Dropped, false}, {candidate.Answered, candidate.Refused, false},
 		} {
-			n := &Network{ControlPlane: &ControlPlane{}, plane: fixedResultDataPlane{result: c.retry}}
+			n := networkOn(fixedResultDataPlane{result: c.retry})
 			if got := allCasesMet(cases, n.retryLostRequests(t.Context(), within, cases, [][]candidate.Outcome{{{Result: c.first}}})); got != c.met {
 				t.Errorf("within %s, %s and then %s: met is %t", within, c.first, c.retry, got)
 			}
@@ -49,9 +51,16 @@ func TestAShortCaseThatTimedOutIsRetriedOnlyAmongMany(t *testing.T) {
 	} {
 		cases, outcomes := slices.Repeat([]Case{{Want: want}}, c.cases), slices.Repeat([][]candidate.Outcome{{{Result: candidate.Answered}}}, c.cases)
 		outcomes[0] = []candidate.Outcome{{Result: candidate.Dropped}, {Result: candidate.Dropped}}
-		n := &Network{ControlPlane: &ControlPlane{}, plane: fixedResultDataPlane{result: c.retry}}
+		n := networkOn(fixedResultDataPlane{result: c.retry})
 		if got := allCasesMet(cases, n.retryLostRequests(t.Context(), time.Minute, cases, outcomes)); got != c.met {
 			t.Errorf("%+v: met is %t", c, got)
 		}
 	}
+}
+
+func (fixedResultDataPlane) ExternalAddresses() []netip.Addr { return nil }
+
+// networkOn returns a Network without an API server.
+func networkOn(plane candidate.DataPlane) *Network {
+	return newNetwork(&ControlPlane{declared: &Declaration{}, log: &history.Log{}}, plane)
 }

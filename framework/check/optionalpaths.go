@@ -51,7 +51,7 @@ func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 		p.destinationKind = spec.FeatureLoadBalancer
 	}
 	// An address of a node or a pod is never optional, because traffic to it arrives there.
-	if c.PathShown || p.client == "external" || n.isNodeAddress(c.To.Addr()) || n.isPodAddress(c.To) {
+	if c.PathShown || p.client == "external" || n.topology.IsNodeAddress(c.To.Addr()) || n.topology.IsPodAddress(c.To) {
 		return p, false
 	}
 	if p.destinationKind == spec.FeatureLoadBalancer {
@@ -147,7 +147,7 @@ func (n *Network) notePartlyServed(what string, waited wait.Result, one []Case, 
 	p, _ := n.optionalPath(&one[0])
 	n.partlyServedPaths.Store(p, true)
 	if id := p.optionalRequirement(); id != "" {
-		if n.isBackend(one[0].From.Pod) {
+		if n.topology.Pod(one[0].From.Pod).IsBackend() {
 			id = spec.ProxyHairpinDeclared
 		}
 		n.failAndContinue(id, n.featuresOfCase(&one[0]), what, waited.Limit, waited.Relapses, one, outcomes)
@@ -233,7 +233,7 @@ func hostAccessIsMissing() bool {
 }
 
 func (n *Network) needsHostAccess(c *Case) bool {
-	return c.From.Node != "" && !n.isPodAddress(c.To) && !n.isHTTPRequestToNode(c)
+	return c.From.Node != "" && !n.topology.IsPodAddress(c.To) && !n.isHTTPRequestToNode(c)
 }
 
 // failedWithoutHostAccess reports whether all unmet cases failed because the host network reaches not even a plain Service that pods

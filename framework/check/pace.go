@@ -34,7 +34,7 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 	}
 	// A node that the check added gets no extra time: the baseline Service could trigger a resync that hides the bug under test. If that node serves
 	// the baseline Service late, the check is inconclusive. If the node never serves it, the failure stands, because that could be the bug itself.
-	own := slices.ContainsFunc(lagging, func(node string) bool { return !n.isSharedNode(node) })
+	own := slices.ContainsFunc(lagging, func(node string) bool { return !n.topology.IsSharedNode(node) })
 	bound := within
 	if othersPass || own {
 		bound = baselineWaitFactor*within - forStartup
@@ -90,8 +90,8 @@ const plainPort = 80
 func (n *Network) laggingNodes(cases []Case, outcomes [][]candidate.Outcome) (nodes []string, othersPass bool) {
 	var met, own []string
 	for i := range cases {
-		switch node := n.handlingNode(&cases[i]); {
-		case !n.isSharedNode(node):
+		switch node := n.topology.HandlingNode(cases[i].From, cases[i].To); {
+		case !n.topology.IsSharedNode(node):
 			if node != "" && !cases[i].Want.Met(outcomes[i]) && !slices.Contains(own, node) {
 				own = append(own, node)
 			}
@@ -105,21 +105,6 @@ func (n *Network) laggingNodes(cases []Case, outcomes [][]candidate.Outcome) (no
 		return own, false
 	}
 	return nodes, slices.ContainsFunc(met, func(node string) bool { return !slices.Contains(nodes, node) })
-}
-
-// handlingNode returns the node whose proxy handles a case: the client's node, or the node that an external client sends to.
-func (n *Network) handlingNode(c *Case) string {
-	if node := n.nodeOf(c.From); node != "" {
-		return node
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, node := range slices.Concat(n.plane.Nodes(), n.nodes) {
-		if slices.Contains(node.Addresses, c.To.Addr()) || slices.Contains(node.SecondaryAddresses, c.To.Addr()) {
-			return node.Name
-		}
-	}
-	return ""
 }
 
 // maxStartupTime is how long a proxy may take to start. No document promises a startup time, and a proxy can report
@@ -185,7 +170,7 @@ func (n *Network) noteServedPaths(cases []Case) {
 		return
 	}
 	for i := range cases {
-		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
+		node, p := n.topology.HandlingNode(cases[i].From, cases[i].To), n.pathOf(&cases[i])
 		n.mu.Lock()
 		if s, ok := n.proxyStartups[node]; ok && !cases[i].Want.Silent {
 			s.servedPaths[p] = true
@@ -198,7 +183,7 @@ func (n *Network) noteServedPaths(cases []Case) {
 // a multiple of the original time limit, so that a short wait stays short.
 func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [][]candidate.Outcome) (left time.Duration) {
 	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
-		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
+		node, p := n.topology.HandlingNode(cases[i].From, cases[i].To), n.pathOf(&cases[i])
 		n.mu.Lock()
 		if s, ok := n.proxyStartups[node]; ok && !s.servedPaths[p] {
 			left = max(left, time.Until(s.deadline))

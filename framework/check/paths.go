@@ -11,10 +11,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/check/describe"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/state"
-	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/history"
@@ -91,7 +89,7 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	if from.Gateway == "" || n.description.Has(spec.RoutedClient) {
 		return from, nil
 	}
-	node, missing := n.sharedNodeWithAddress(to.Addr()), harness.NoExternalClientOmission
+	node, missing := n.topology.SharedNodeWithAddress(to.Addr()), harness.NoExternalClientOmission
 	if n.description.Has(spec.ExternalClient) {
 		switch {
 		case node == "":
@@ -131,20 +129,6 @@ func (n *Network) noteTrafficPolicy(svc *corev1.Service) {
 		n.hasClusterPolicy[p.NodePort] = svc.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal
 	}
 	n.hasClusterPolicy[svc.Spec.HealthCheckNodePort] = true // a health check node port responds to every client, as under the Cluster policy
-}
-
-func (n *Network) sharedNodeWithAddress(a netip.Addr) string {
-	for _, node := range n.plane.Nodes() {
-		if slices.Contains(node.Addresses, a) {
-			return node.Name
-		}
-	}
-	return ""
-}
-
-// isUnroutedExternalClient reports whether a client is external and has no routes into the cluster, so it reaches only nodes and load balancers.
-func (n *Network) isUnroutedExternalClient(from candidate.Client) bool {
-	return (from.Gateway != "" || from.Balanced) && !n.description.Has(spec.RoutedClient)
 }
 
 // WithinClaims returns the cases that can run, given the implementation's claim and declarations and the environment. If no
@@ -246,78 +230,19 @@ func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod can
 	if known := AddressOf(n.description.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
 		return known
 	}
-	if n.stopsAtGateway(ctx, client, pod, family) {
-		pod = n.controlPod(ctx, client, corev1.ProtocolTCP, true, true)
+	if n.controls.StopsAtGateway(ctx, client, pod, family) {
+		pod = n.controls.Pod(ctx, client, corev1.ProtocolTCP, true, true)
 	}
 	to := netip.AddrPortFrom(AddressOf(pod.Addresses, family), BackendPort)
 	o := n.send(ctx, candidate.Probe{From: client, To: to, Protocol: corev1.ProtocolTCP, Timeout: LossTimeout})[0][0]
 	if o.Result != candidate.Answered {
 		Abort("the client (%s) cannot reach pod %s at %s: %s", client, pod.Name, to, o.Result)
 	}
-	switch node := n.nodeOf(client); {
+	switch node := n.topology.NodeOf(client); {
 	case o.Local.IsValid():
 		return o.Local
 	case node != "" && node != pod.Node: // an older test client reports no local address; ask a pod on its node, which sees no tunnel NAT
 		return n.SourceIP(ctx, client, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: node, AnyName: true}), family)
 	}
 	return o.Source.Addr().Unmap()
-}
-
-// verifyUnroutedClients verifies that the external client of each case can reach the node ports: an unused port must refuse the connection.
-func (n *Network) verifyUnroutedClients(ctx context.Context, cases []Case) {
-	ginkgo.GinkgoHelper()
-	var done []netip.Addr
-	for _, c := range cases {
-		from, to := c.From, c.To.Addr()
-		if from.Balanced {
-			from, to = Outside(n.Node(0)), AddressOf(n.plane.Nodes()[0].Addresses, familyOf(to))
-		}
-		if slices.Contains(done, to) {
-			continue
-		}
-		if !n.description.Has(spec.ExternalClient) {
-			LeaveUnjudged(harness.NoExternalClientOmission.TestedBy, "%s, so a missing response proves nothing", harness.NoExternalClientOmission.Reason)
-		}
-		done = append(done, to)
-		_, last := n.NodePorts()
-		outcomes := slices.Concat(n.send(ctx, contract.NodePortControls(from, to, last, 10*candidate.DefaultProbeTimeout)...)...)
-		if !slices.ContainsFunc(outcomes, isRefused) {
-			Abort("positive control: the external client cannot reach unused node ports of %s: %s", to, describe.Outcomes(outcomes))
-		}
-	}
-}
-
-func familyOf(a netip.Addr) corev1.IPFamily {
-	if a.Is6() {
-		return corev1.IPv6Protocol
-	}
-	return corev1.IPv4Protocol
-}
-
-// Nodes returns at least three shared nodes. If the cluster has fewer, the last one is repeated, so a check that needs
-// distinct nodes must declare Needs(spec.TwoNodes) or Needs(spec.ThreeNodes).
-func (n *Network) Nodes() []candidate.Node {
-	nodes := n.plane.Nodes()
-	switch {
-	case !n.description.Has(spec.TwoNodes):
-		state.RecordOmission(harness.NoSecondNodeOmission)
-		return []candidate.Node{nodes[0], nodes[0], nodes[0]}
-	case !n.description.Has(spec.ThreeNodes):
-		state.RecordOmission(harness.NoThirdNodeOmission)
-		return []candidate.Node{nodes[0], nodes[1], nodes[1]}
-	}
-	return nodes
-}
-
-// DistinctNodes is like Nodes, but lists each node only once.
-func (n *Network) DistinctNodes() []candidate.Node {
-	return slices.CompactFunc(slices.Clone(n.Nodes()), func(a, b candidate.Node) bool { return a.Name == b.Name })
-}
-
-// Node returns the name of Nodes()[i].
-func (n *Network) Node(i int) string {
-	if i == 0 || i == 1 && n.description.Has(spec.TwoNodes) {
-		return n.plane.Nodes()[i].Name
-	}
-	return n.Nodes()[i].Name
 }

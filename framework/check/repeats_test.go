@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/control"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/result"
 )
@@ -25,7 +26,7 @@ var _ = ginkgo.Describe("after a requirement has failed", func() {
 				}
 				return fakeCandidate.respondWithoutProxy(p)
 			}
-			direct := Case{From: Host("node-0"), To: controlAddress(pod, serviceVIP.Addr()), Want: AnsweredBy(pod)}
+			direct := Case{From: Host("node-0"), To: control.PodAddress(pod, serviceVIP.Addr()), Want: AnsweredBy(pod)}
 			net.Expect(ctx, "a change", direct, Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed(pod.Name)), Decides: about})
 		}
 	}

@@ -3,12 +3,14 @@ package check
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/describe"
+	"github.com/service-conformance/conformance/internal/check/sample"
 )
 
 func TestConnectionsToASlowBackendAreRetriedHoweverMany(t *testing.T) {
@@ -38,6 +40,8 @@ type slowBackend struct {
 	delay time.Duration
 }
 
+func (slowBackend) ExternalAddresses() []netip.Addr { return nil }
+
 func (slowBackend) Nodes() []candidate.Node { return nil }
 
 func (b slowBackend) Send(_ context.Context, probes []candidate.Probe) (outcomes [][]candidate.Outcome, _ error) {
@@ -56,8 +60,8 @@ func TestTheLastPollWaitsForABackendThatAcceptedTheConnection(t *testing.T) {
 	for delay, met := range map[time.Duration]bool{3 * time.Second: true, time.Hour: false} {
 		c := Case{Want: AnsweredBy(candidate.Pod{PodName: answerFrom("app").Pod})}
 		p := &casePoller{
-			Network: &Network{ControlPlane: &ControlPlane{}, plane: slowBackend{delay: delay}}, cases: []Case{c}, probes: []candidate.Probe{c.probe()}, timeLimit: time.Minute,
-			precheckTimeout: firstPrecheckTimeout, mayPassByChance: []bool{false}, histories: []caseHistory{{}},
+			Network: networkOn(slowBackend{delay: delay}), cases: []Case{c}, probes: []candidate.Probe{c.probe()}, timeLimit: time.Minute,
+			precheckTimeout: firstPrecheckTimeout, mayPassByChance: []bool{false}, histories: []sample.History{{}},
 			timedOutPrechecks: map[int][]candidate.Outcome{0: {{Result: candidate.Dropped, Stranger: true}}},
 		}
 		if got := p.poll(t.Context(), true); got != met {

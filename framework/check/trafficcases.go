@@ -45,13 +45,13 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 }
 
 func (n *Network) clientOf(c *Case) verdict.Place {
-	from := verdict.Place{Kind: verdict.FromExternal, Name: c.From.Pod.Name, Node: n.nodeOf(c.From)}
+	from := verdict.Place{Kind: verdict.FromExternal, Name: c.From.Pod.Name, Node: n.topology.NodeOf(c.From)}
 	var details []string
-	if pod := n.podNamed(c.From.Pod); c.From.Node != "" {
+	if pod := n.topology.Pod(c.From.Pod); c.From.Node != "" {
 		from.Kind = verdict.FromNode
 	} else if from.Name != "" {
 		from.Kind = verdict.FromPod
-		if len(pod.Labels) > 0 && n.isBackend(pod.PodName) {
+		if len(pod.Labels) > 0 && pod.IsBackend() {
 			details = append(details, "backend "+from.Name)
 		}
 	}
@@ -72,9 +72,9 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 
 // destinationOf describes the destination of c. recap.Traffic adds the Service's name later, from the check's recorded API requests.
 func (n *Network) destinationOf(c *Case) verdict.Place {
-	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeWithAddress(c.To.Addr()), Detail: c.Path}
+	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.topology.NodeWithAddress(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).destinationKind; {
-	case n.isPodAddress(c.To):
+	case n.topology.IsPodAddress(c.To):
 		to.Kind = verdict.ToPod
 	case feature == spec.FeatureNodePort:
 		to.Kind = verdict.ToNodePort
@@ -95,7 +95,7 @@ func (n *Network) tallyOutcomes(want *Want, outcomes []candidate.Outcome) (all [
 		case o.Mishap != "":
 			t = verdict.Tally{Result: "answered, then " + o.Mishap}
 		case o.Pod.Name != "":
-			t.Node = n.podNamed(o.Pod).Node
+			t.Node = n.topology.Pod(o.Pod).Node
 			if want.AboutPort || o.PodPort != BackendPort {
 				t.Port = o.PodPort
 			}
@@ -117,29 +117,8 @@ func (n *Network) tallyOutcomes(want *Want, outcomes []candidate.Outcome) (all [
 	return all
 }
 
-func (n *Network) podNamed(name candidate.PodName) candidate.Pod {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if i := slices.IndexFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == name }); i >= 0 {
-		return n.pods[i]
-	}
-	return candidate.Pod{}
-}
-
-func (n *Network) nodeWithAddress(a netip.Addr) string {
-	shared := n.plane.Nodes()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, node := range slices.Concat(shared, n.nodes) {
-		if slices.Contains(node.Addresses, a) || slices.Contains(node.SecondaryAddresses, a) {
-			return node.Name
-		}
-	}
-	return ""
-}
-
 func (n *Network) addressTextWithNodeName(a netip.Addr) string {
-	if node := n.nodeWithAddress(a); node != "" {
+	if node := n.topology.NodeWithAddress(a); node != "" {
 		return fmt.Sprintf("%s (%s)", a, node)
 	}
 	return a.String()

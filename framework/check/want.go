@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/check/sample"
 )
 
 // Want is the expected result of a Case: a condition on the outcomes of its requests.
@@ -110,7 +111,7 @@ func wantEvenShares(pods []candidate.Pod, tolerance float64) Want {
 	}
 	n := float64(len(pods))
 	t := tolerance / n
-	requests := trialsWithin(1/n, t, 2*len(pods))
+	requests := sample.TrialsWithin(1/n, t, 2*len(pods))
 	still := AnsweredBy(pods...)
 	return Want{Still: &still, Text: fmt.Sprintf("answered evenly by %s (share %.2f ± %.2f)", joinPodNames(pods), 1/n, t), Shots: requests, Met: func(os []candidate.Outcome) bool {
 		count := map[candidate.PodName]int{}

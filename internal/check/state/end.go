@@ -48,12 +48,16 @@ func MarkTransient() { note(func(r *running) { r.transient = true }) }
 
 // LeaveOut ends the check as not tested. The parameter by tells the user what would test it. Both reason and by may be empty.
 func LeaveOut(reason verdict.Reason, by, format string, args ...any) {
+	ginkgo.GinkgoHelper()
 	note(func(r *running) { r.unjudged, r.reason, r.result.JudgedBy = true, cmp.Or(reason, r.reason), by })
 	ginkgo.Skip(fmt.Sprintf(format, args...))
 }
 
 // EndForOmission ends the check as not tested, because it needs the kind of traffic that o says is unavailable.
-func EndForOmission(o result.Omission) { LeaveOut(o.Code, o.TestedBy, "%s", o.Reason) }
+func EndForOmission(o result.Omission) {
+	ginkgo.GinkgoHelper()
+	LeaveOut(o.Code, o.TestedBy, "%s", o.Reason)
+}
 
 // Skip ends the check as not applicable, with a machine-readable reason and a text for the user.
 func Skip(reason verdict.Reason, text string) {

@@ -1,8 +1,10 @@
-package check
+package control
 
 import (
 	"net/netip"
 	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 func TestFreeBeside(t *testing.T) {
@@ -25,6 +27,21 @@ func TestFreeBeside(t *testing.T) {
 	} {
 		if got := nextFreeAddress(a(c.at), c.inUse); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestARejectedConnectCallIsNotTheNetworksError(t *testing.T) {
+	icmp := candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}
+	atConnect := icmp
+	atConnect.AtConnect = true
+	for _, unused := range []candidate.Outcome{icmp, atConnect} {
+		for _, service := range []candidate.Outcome{icmp, atConnect} {
+			p, k := candidate.Probe{From: candidate.Client{Node: "node"}}, &Controls{}
+			k.unassignedAddressErrors.Store(clientAndIPFamily{from: p.From}, unreachableErrorText(&unused))
+			if got := k.MarkRouterErrors(t.Context(), p, []candidate.Outcome{service})[0].Result == candidate.Unreachable; got != (unused != service) {
+				t.Errorf("unused address %+v, Service %+v: refused is %t", unused, service, got)
+			}
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package check
+package control
 
 import (
 	"testing"
@@ -18,7 +18,7 @@ func TestAHighMTUVoidsAPassButNoFailure(t *testing.T) {
 		"a lost datagram":      {whole, candidate.Outcome{Result: candidate.Answered, Mishap: "dropped"}, false},
 		"no answer":            {whole, candidate.Outcome{Result: candidate.Dropped}, false},
 	} {
-		if got := passedWithoutFragments(probes, [][]candidate.Outcome{{c.pod}, {c.node}}); got != c.want {
+		if got := PassedWithoutFragments(probes, [][]candidate.Outcome{{c.pod}, {c.node}}); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
