@@ -83,7 +83,9 @@ func (cp *ControlPlane) CIDR() netip.Prefix {
 // CIDRs are the Service ranges, the primary family first, see CIDR.
 func (cp *ControlPlane) CIDRs() []netip.Prefix {
 	if len(cp.description.FurtherServiceCIDRs) > 0 {
-		LeaveUnjudged("a cluster without additional ServiceCIDR objects", "the check assumes a single Service CIDR, but additional ServiceCIDR objects also provide %s", strings.Join(cp.description.FurtherServiceCIDRs, ", "))
+		LeaveUnjudged("a cluster without additional ServiceCIDR objects",
+			"the check assumes a single Service CIDR, but additional ServiceCIDR objects also provide %s",
+			strings.Join(cp.description.FurtherServiceCIDRs, ", "))
 	}
 	return cp.workspace.Lease.ServiceCIDRs()
 }

@@ -171,7 +171,8 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.Node(0), Labels: map[string]string{"app": name}})
 	r := (&wait.Wait{Limit: bound, Interval: harness.Patiently(pollInterval)}).Until(clock, func(bool) bool {
-		found, err := n.Client().DiscoveryV1().EndpointSlices(n.Namespace()).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name})
+		ofService := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name}
+		found, err := n.Client().DiscoveryV1().EndpointSlices(n.Namespace()).List(ctx, ofService)
 		Must(err)
 		return listsPodAsReady(found.Items, pod)
 	})

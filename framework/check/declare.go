@@ -97,7 +97,7 @@ func placed(in *runtime.Frame) (suite, location string) {
 // run runs a check with the ControlPlane or Network that its body takes.
 func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	countAssertions()
-	state.Run(node, d, cidr, func(lease candidate.ControlPlane, plane candidate.DataPlane, what *candidate.Description) (*state.Session, func(context.Context), error) {
+	state.Run(node, d, cidr, func(lease candidate.ControlPlane, plane candidate.DataPlane, what *candidate.Description) (*state.Session, state.Body, error) {
 		cp, err := newControlPlane(lease, d, cidr, what)
 		switch {
 		case err != nil:

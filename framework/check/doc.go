@@ -51,6 +51,6 @@
 // Package gotest runs the checks and reports their results. In a Ginkgo suite of your own, call [Configure] with a [Setup], whose Sink
 // receives each [Result].
 //
-// To read the implementation, start with declare.go and run.go. A traffic assertion then goes through paths.go, expect.go,
-// ledger.go and outcomes.go. docs/contributing/write-a-check.md is a step-by-step guide.
+// To read the implementation, start with declare.go. A traffic assertion goes through paths.go, expect.go and await.go, and
+// internal/check/state records what it shows. docs/contributing/write-a-check.md is a step-by-step guide.
 package check

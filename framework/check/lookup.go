@@ -372,7 +372,8 @@ func (c *cacheDetector) extraWait() time.Duration {
 	return min(maxCacheWait, time.Duration(c.longestTTL)*time.Second)
 }
 
-func (n *Network) lookupsToReportCases(step string, within time.Duration, relapses int, lookups []Lookup, answers []candidate.Resolution) (cases []verdict.Case) {
+func (n *Network) lookupsToReportCases(step string, within time.Duration, relapses int, lookups []Lookup,
+	answers []candidate.Resolution) (cases []verdict.Case) {
 	for i, l := range lookups {
 		c := verdict.Case{
 			Met: l.Want.Met(l.Question, answers[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > describe.MaxStableRelapses,

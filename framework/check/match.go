@@ -175,7 +175,8 @@ func Responded(err error) error {
 // BeRefusedOver is like BeRefused, for invalid requests whose status code a separate requirement tests. It also accepts a 500 whose
 // message matches the regexp, because the server has then detected the client's mistake. A crash or an unrelated error does not match.
 func BeRefusedOver(mistake *regexp.Regexp) types.GomegaMatcher {
-	return rejectedWithMessageMatcher{onResponse(fmt.Sprintf("the request to be rejected (4xx, or 500 with a message that matches %s)", mistake), func(a Response) bool {
+	wanted := fmt.Sprintf("the request to be rejected (4xx, or 500 with a message that matches %s)", mistake)
+	return rejectedWithMessageMatcher{onResponse(wanted, func(a Response) bool {
 		return a.Status != nil && (a.Code >= 400 && a.Code < 500 || a.Code == http.StatusInternalServerError && mistake.MatchString(a.Status.Message))
 	})}
 }

@@ -344,7 +344,8 @@ func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, requ
 		if !dropped(err) {
 			return
 		}
-		if a, err := cp.roundTrip(ctx, http.MethodPost, cp.servicePath(control), "application/json", encode(control), nil); err != nil || a.Code != http.StatusUnprocessableEntity {
+		if a, err := cp.roundTrip(ctx, http.MethodPost, cp.servicePath(control), "application/json", encode(control), nil); err != nil ||
+			a.Code != http.StatusUnprocessableEntity {
 			return
 		}
 		err = resend()

@@ -24,7 +24,8 @@ func (n *Network) toReportCases(step string, within time.Duration, relapses int,
 	for i := range cases {
 		c := &cases[i]
 		all = append(all, verdict.Case{
-			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > describe.MaxStableRelapses, Client: n.clientOf(c), Destination: n.destinationOf(c),
+			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > describe.MaxStableRelapses,
+			Client: n.clientOf(c), Destination: n.destinationOf(c),
 			Expected: verdict.Observation{Text: c.Want.Text}, Observed: verdict.Observation{Results: n.tallyOutcomes(&c.Want, outcomes[i])},
 			Recording: n.recordingOf(step, within, c, outcomes[i]),
 		})
@@ -72,7 +73,8 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 
 // destinationOf describes the destination of c. recap.Traffic adds the Service's name later, from the check's recorded API requests.
 func (n *Network) destinationOf(c *Case) verdict.Place {
-	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.topology.NodeWithAddress(c.To.Addr()), Detail: c.Path}
+	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol),
+		Node: n.topology.NodeWithAddress(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).destinationKind; {
 	case n.topology.IsPodAddress(c.To):
 		to.Kind = verdict.ToPod
@@ -129,7 +131,8 @@ func describeFailedCases(step string, within time.Duration, relapses int, cases 
 	var failed []string
 	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
 		c := &cases[i]
-		failed = append(failed, fmt.Sprintf("%s to %s/%s%s: expected %s, observed %s", describe.Client(c.From), c.To, c.probe().Protocol, c.Path, c.Want.Text, describe.Outcomes(outcomes[i])))
+		failed = append(failed, fmt.Sprintf("%s to %s/%s%s: expected %s, observed %s", describe.Client(c.From), c.To, c.probe().Protocol,
+			c.Path, c.Want.Text, describe.Outcomes(outcomes[i])))
 	}
 	return describe.Failure(step, within, relapses, failed)
 }

@@ -103,7 +103,8 @@ func (k *Controls) verifyClientConnectivity(ctx context.Context, cases []Case, m
 	outcomes := k.net.Send(ctx, probes...)
 	for i := 0; i < len(probes); i += 2 {
 		if o := outcomes[i][0]; o.Result != candidate.Answered || o.Pod != pods[i] {
-			state.Abort("positive control: the client (%s) cannot reach pod %s directly at %s/%s: %s", probes[i].From, pods[i].Name, probes[i].To, probes[i].Protocol, describe.Outcomes(outcomes[i]))
+			state.Abort("positive control: the client (%s) cannot reach pod %s directly at %s/%s: %s", probes[i].From, pods[i].Name,
+				probes[i].To, probes[i].Protocol, describe.Outcomes(outcomes[i]))
 		}
 		if o := outcomes[i+1][0]; o.Result == candidate.Answered {
 			state.Abort("negative control: the client (%s) got a response from %s, where nothing is listening", probes[i].From, probes[i+1].To)
@@ -123,7 +124,8 @@ func (k *Controls) StopsAtGateway(ctx context.Context, from candidate.Client, po
 	key := from.Gateway + "/" + string(family)
 	stops, known := k.stoppingGateways.Load(key)
 	if !known {
-		result := k.net.Send(ctx, candidate.Probe{From: from, To: netip.AddrPortFrom(podIP, contract.BackendPort), Protocol: corev1.ProtocolTCP, Count: 1})[0][0].Result
+		result := k.net.Send(ctx, candidate.Probe{From: from, To: netip.AddrPortFrom(podIP, contract.BackendPort),
+			Protocol: corev1.ProtocolTCP, Count: 1})[0][0].Result
 		stops = result != candidate.Answered && result != candidate.Refused // a pod that serves only UDP refuses
 		k.stoppingGateways.Store(key, stops)
 	}

@@ -78,7 +78,8 @@ func (k *Controls) controlProbesPerPath(ctx context.Context, c *Case) (paths [][
 	}
 	for _, pod := range k.topology.Pods() {
 		for _, port := range pod.Ports {
-			if a := topology.AddressOf(pod.Addresses, topology.FamilyOf(c.To.Addr())); a.IsValid() && port.Protocol == direct.Protocol && !pod.Terminating && !pod.Shared {
+			if a := topology.AddressOf(pod.Addresses, topology.FamilyOf(c.To.Addr())); a.IsValid() && port.Protocol == direct.Protocol &&
+				!pod.Terminating && !pod.Shared {
 				direct.To = netip.AddrPortFrom(a, uint16(port.Number))
 				paths = append(paths, []candidate.Probe{direct})
 			}

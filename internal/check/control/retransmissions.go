@@ -24,7 +24,8 @@ func MarkLostSYNsDropped(outcomes, controls []candidate.Outcome) []candidate.Out
 	if len(repeated) == 0 {
 		return outcomes
 	}
-	state.Record("retransmissions", "%d of %d connections lost their first packet; none of %d concurrent connections to a pod IP did", len(repeated), len(outcomes), len(controls))
+	state.Record("retransmissions", "%d of %d connections lost their first packet; none of %d concurrent connections to a pod IP did",
+		len(repeated), len(outcomes), len(controls))
 	if len(repeated) == 1 && outcomes[repeated[0]].Repeated == 1 {
 		return outcomes
 	}

@@ -66,7 +66,8 @@ func (k *Controls) VerifyNoCatchAllResponder(ctx context.Context, cases []Case) 
 	}
 	for i, o := range k.net.Send(ctx, probes...) {
 		if describe.IsFromUnexpectedResponder(o[0]) {
-			state.Abort("negative control: the client (%s) got a response from the unassigned address %s; the upstream network responds on any address, so unexpected responses cannot be attributed to the proxy", probes[i].From, probes[i].To)
+			state.Abort("negative control: the client (%s) got a response from the unassigned address %s; "+
+				"the upstream network responds on any address, so unexpected responses cannot be attributed to the proxy", probes[i].From, probes[i].To)
 		}
 	}
 }

@@ -44,6 +44,16 @@ func Mismatch(actual any, m types.GomegaMatcher, want bool, refine Refiner) (c v
 			c.Subject = strings.TrimSuffix(path+"."+c.Subject, ".")
 			c.Facts.Field = c.Subject
 		}
+	default:
+		focusTexts(&c, actual, m, want)
+	}
+	return c
+}
+
+// focusTexts replaces the texts of c if only a part or a property of the value matters to m.
+func focusTexts(c *verdict.Case, actual any, m types.GomegaMatcher, want bool) {
+	v := reflect.Indirect(reflect.ValueOf(actual))
+	switch m := m.(type) {
 	case *matchers.EqualMatcher:
 		if expected := reflect.Indirect(reflect.ValueOf(m.Expected)); want && v.IsValid() && expected.IsValid() && expected.Type() == v.Type() {
 			if left, right := fieldDifferences("", expected, v); len(left) > 0 {
@@ -67,7 +77,6 @@ func Mismatch(actual any, m types.GomegaMatcher, want bool, refine Refiner) (c v
 			c.Observed.Text = entryCountText(v.Len()) + ": " + c.Observed.Text
 		}
 	}
-	return c
 }
 
 // fieldDifferences describes each field in which a and b differ, as "path: value". It returns a's fields in left and b's in right.

@@ -20,7 +20,8 @@ func TestDescribeSumsOutcomesUp(t *testing.T) {
 		return candidate.Outcome{Result: candidate.Answered, Pod: candidate.PodName{Name: name}, PodPort: 8080, Source: netip.MustParseAddrPort("10.0.0.1:40000")}
 	}
 	refused, dropped := outcomeWith(candidate.Refused), outcomeWith(candidate.Dropped)
-	kinds := []candidate.Outcome{answerFrom("a"), answerFrom("b"), answerFrom("c"), answerFrom("d"), refused, dropped, outcomeWith(candidate.Reset), outcomeWith(candidate.Unreachable)}
+	kinds := []candidate.Outcome{answerFrom("a"), answerFrom("b"), answerFrom("c"), answerFrom("d"), refused, dropped,
+		outcomeWith(candidate.Reset), outcomeWith(candidate.Unreachable)}
 	for want, os := range map[string][]candidate.Outcome{
 		"nothing sent":                        nil,
 		"1× by a on 8080, seen from 10.0.0.1": {answerFrom("a")},

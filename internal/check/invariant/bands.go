@@ -53,7 +53,8 @@ func (b *bandInvariant) initPools() {
 		split := bands.Of(cidr)
 		size, _ := split.DynamicCount().Float64()
 		b.pools = append(b.pools, &bandedPool{
-			requirement: spec.AllocUpperBandFirst, upperBandText: fmt.Sprint(split.DynamicFirst, "-", split.Last), upperBandSize: int(min(size, math.MaxInt32)), takenValues: map[writes.Value]bool{},
+			requirement: spec.AllocUpperBandFirst, upperBandText: fmt.Sprint(split.DynamicFirst, "-", split.Last),
+			upperBandSize: int(min(size, math.MaxInt32)), takenValues: map[writes.Value]bool{},
 			inLowerBand: func(v writes.Value) bool { return split.InStatic(v.IP) }, inUpperBand: func(v writes.Value) bool { return split.InDynamic(v.IP) },
 		})
 	}

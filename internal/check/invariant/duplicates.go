@@ -91,7 +91,8 @@ func (d duplicate) finding() state.Finding {
 		Step: "the Services are written", Subject: d.value.String(), Expected: verdict.Observation{Text: "allocated once"},
 		Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", d.first, d.second)}, Facts: bug.Facts{Observed: bug.Duplicate, Invariant: true},
 	}
-	return state.Finding{Requirement: id, Message: gomegatext.Describe(c.Subject, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, Confirmed: true}
+	return state.Finding{Requirement: id, Message: gomegatext.Describe(c.Subject, c.Expected.Text, c.Observed.Text),
+		Observations: []verdict.Case{c}, Confirmed: true}
 }
 
 // Duplicates returns a finding for the first duplicate cluster IP and for the first duplicate node port.

@@ -103,7 +103,8 @@ func (m *Monitor) Observe(q *http.Request, e *history.Request, next http.RoundTr
 		m.noteUntrackedRequest(q)
 		return func(int, []byte) {}
 	}
-	x := &serviceRequest{Monitor: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]}, isStatusSubresource: target[3] != ""}
+	x := &serviceRequest{Monitor: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]},
+		isStatusSubresource: target[3] != ""}
 	if q.GetBody != nil {
 		if body, err := q.GetBody(); err == nil {
 			x.body, _ = io.ReadAll(body) // reading from memory cannot fail

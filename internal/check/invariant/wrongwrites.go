@@ -32,7 +32,8 @@ func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created b
 		return
 	}
 	// A server may drop all ports of an ExternalName Service.
-	if got, want := len(now.Spec.Ports), len(w.Requested.Spec.Ports); got < want && !x.isStatusSubresource && (got > 0 || now.Spec.Type != corev1.ServiceTypeExternalName) {
+	if got, want := len(now.Spec.Ports), len(w.Requested.Spec.Ports); got < want && !x.isStatusSubresource &&
+		(got > 0 || now.Spec.Type != corev1.ServiceTypeExternalName) {
 		state.NoteWrongWrite(now.Name, "Service %s has %d of %d ports", now.Name, got, want)
 		state.NoteLostValue()
 	}
@@ -60,7 +61,8 @@ func (x *serviceRequest) noteWrongProxyInput(old, now *corev1.Service, created b
 
 // noteIgnoredFinalizer is called when a DELETE has removed a Service at once. A provider may have removed its own finalizer before.
 func (x *serviceRequest) noteIgnoredFinalizer() {
-	if svc := x.serviceBeforeRequest.stored; svc != nil && slices.ContainsFunc(svc.Finalizers, func(name string) bool { return name != testobjects.BalancerCleanup }) {
+	if svc := x.serviceBeforeRequest.stored; svc != nil &&
+		slices.ContainsFunc(svc.Finalizers, func(name string) bool { return name != testobjects.BalancerCleanup }) {
 		state.NoteWrongWrite(svc.Name, "Service %s is gone, although it had the finalizers %v", svc.Name, svc.Finalizers)
 	}
 }
@@ -70,7 +72,8 @@ func providerMayHandle(svc *corev1.Service) bool {
 }
 
 func metadataKeys(svc *corev1.Service) (keys []string) {
-	for kind, names := range map[string][]string{"label ": slices.Collect(maps.Keys(svc.Labels)), "annotation ": slices.Collect(maps.Keys(svc.Annotations)), "finalizer ": svc.Finalizers} {
+	labels, annotations := slices.Collect(maps.Keys(svc.Labels)), slices.Collect(maps.Keys(svc.Annotations))
+	for kind, names := range map[string][]string{"label ": labels, "annotation ": annotations, "finalizer ": svc.Finalizers} {
 		for _, name := range names {
 			keys = append(keys, kind+name)
 		}

@@ -63,7 +63,8 @@ func CallOnFailure(ctx context.Context) {
 		return
 	}
 	current.onFailure.Do(func() {
-		Record("on failure", "%s", harness.Active.OnFailure(ctx, current.result.Check, current.session.Workspace.Namespace(), current.session.Workspace.Lease.Access()))
+		w := current.session.Workspace
+		Record("on failure", "%s", harness.Active.OnFailure(ctx, current.result.Check, w.Namespace(), w.Lease.Access()))
 	})
 }
 

@@ -69,7 +69,8 @@ func (r *running) addFailureContext(failures []result.Outcome) {
 func limitCases(cases []verdict.Case) (kept []verdict.Case) {
 	count, kinds := map[bool]int{}, map[string]bool{}
 	for _, c := range cases {
-		kind := fmt.Sprint(c.Facts, c.Similar, c.Step, c.Subject, c.Request, c.Client.Kind, c.Destination.Kind, c.Destination.Protocol, c.Expected, c.Observed.Text, c.Observed.Status)
+		kind := fmt.Sprint(c.Facts, c.Similar, c.Step, c.Subject, c.Request, c.Client.Kind, c.Destination.Kind, c.Destination.Protocol,
+			c.Expected, c.Observed.Text, c.Observed.Status)
 		for _, t := range c.Observed.Results {
 			kind += fmt.Sprint(t.Result, t.Backend, t.Port)
 		}

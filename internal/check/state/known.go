@@ -13,7 +13,7 @@ import (
 
 // Known deviations may shorten a check's waits and its search for the cause of a failure. They never change which failed cases it records.
 
-// KnownBug reports whether a known deviation accepts the failure of requirement id that f describes. The type of f is not a stable API.
+// KnownBug reports whether a known deviation accepts the failure of requirement id that f describes.
 func KnownBug(id spec.ID, f bug.Facts) bool {
 	return current != nil && slices.ContainsFunc(harness.Active.KnownBugs, func(k bug.Known) bool {
 		return k.Accepts(&bug.Case{Facts: f, Check: current.declared.Name, Requirement: id})
@@ -54,7 +54,7 @@ func AlreadyFailed() []spec.ID {
 	return harness.Active.Failed()
 }
 
-// SharedTriggers extends and returns the run-wide list of triggers: minimal Service settings known to cause a failure. The types are not a stable API.
+// SharedTriggers extends and returns the run-wide list of triggers: minimal Service settings known to cause a failure.
 func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	if harness.Active.Triggers == nil {
 		return nil

@@ -192,8 +192,10 @@ func Judge(report ginkgo.SpecReport) {
 		}
 	}
 	open := r.Verdict == result.Unknown && !r.Interrupted()
-	cutShort := slices.ContainsFunc(r.Outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Disturbed }) // even if another requirement had failed by then
-	emit(result.Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed+current.shortage != "" || cutShort})
+	// A disturbance counts even if another requirement had failed by then.
+	cutShort := slices.ContainsFunc(r.Outcomes, func(o result.Outcome) bool { return o.Reason == verdict.Disturbed })
+	emit(result.Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r,
+		Transient: open && current.transient, Disturbed: open && current.disturbed+current.shortage != "" || cutShort})
 	current = nil
 }
 

@@ -22,8 +22,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
+// Body is the code of a check.
+type Body func(context.Context)
+
 // Opener connects a check to the control plane that it has leased, and returns its body. The data plane is nil unless the check sends traffic.
-type Opener func(candidate.ControlPlane, candidate.DataPlane, *candidate.Description) (s *Session, body func(context.Context), err error)
+type Opener func(candidate.ControlPlane, candidate.DataPlane, *candidate.Description) (*Session, Body, error)
 
 // Run is the body of every Ginkgo spec: it arranges a control plane, runs the check and cleans up.
 func Run(node ginkgo.SpecContext, d *harness.Declaration, cidr string, open Opener) {

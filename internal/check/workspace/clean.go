@@ -49,9 +49,10 @@ var cleanRetries = wait.Backoff{Duration: transport.RetryPause, Factor: 2, Steps
 
 // removeNamespaces removes all that can be removed; what is wrong with one namespace lets no other one stay.
 func (w *Workspace) removeNamespaces(ctx context.Context) error {
+	mayPass := func(err error) bool { return ctx.Err() == nil && transport.Transient(err) }
 	var errs []error
 	for _, ns := range w.spaces {
-		errs = append(errs, retry.OnError(cleanRetries, func(err error) bool { return ctx.Err() == nil && transport.Transient(err) }, func() error { return w.removeNamespace(ctx, ns) }))
+		errs = append(errs, retry.OnError(cleanRetries, mayPass, func() error { return w.removeNamespace(ctx, ns) }))
 	}
 	return errors.Join(errs...)
 }

@@ -146,9 +146,10 @@ func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 			ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: "a", UID: "1", ResourceVersion: "1", Finalizers: []string{"example.com/guard"}},
 			Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ClusterIP: "10.96.0.9"},
 		}}
+		admission := &environment.Admission{Finalizers: []string{"example.com/guard"}}
 		client, err := apiclient.New(&rest.Config{
 			Host: "http://server", QPS: -1, ContentConfig: rest.ContentConfig{ContentType: "application/json"},
-			Transport: transport.OtherWriters{Next: server, ForeignMetadata: transport.NewForeignMetadata(&environment.Admission{Finalizers: []string{"example.com/guard"}}, func(string) bool { return true })},
+			Transport: transport.OtherWriters{Next: server, ForeignMetadata: transport.NewForeignMetadata(admission, func(string) bool { return true })},
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -56,7 +56,9 @@ func (h *writeSequence) run(ctx context.Context, t *experimentRun) {
 
 // goesOn reports whether the next step can be sent. That is so after a wrong value that has been reported before, such as a known wrong default.
 func (s *writeSequenceState) goesOn() bool {
-	return !s.isStateUnknown && !slices.ContainsFunc(s.cp.Invariants().Violations(), func(v invariant.Violation) bool { return v.Field == "" || v.Kind == "" || !s.reportedKeys[s.keyOf(v)] })
+	return !s.isStateUnknown && !slices.ContainsFunc(s.cp.Invariants().Violations(), func(v invariant.Violation) bool {
+		return v.Field == "" || v.Kind == "" || !s.reportedKeys[s.keyOf(v)]
+	})
 }
 
 // mayHaveTouchedValues reports whether the last step allocated, released or requested a value, or else whether it is among a quarter of the steps.

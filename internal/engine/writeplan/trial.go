@@ -154,7 +154,8 @@ func (t *experimentRun) createServiceUnderTest(ctx context.Context) bool {
 		t.cp.Delete(ctx, t.manifest.Name)
 		a = t.cp.Get(ctx, t.manifest.Name)
 		if a.Service == nil {
-			t.cp.Violated(a, invariant.Violation{Breaks: ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps), Subject: "a deleted Service with a finalizer", Expected: "it still exists"})
+			t.cp.Violated(a, invariant.Violation{Breaks: ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps),
+				Subject: "a deleted Service with a finalizer", Expected: "it still exists"})
 			return false
 		}
 		t.env.Stored = a.Service
@@ -202,14 +203,17 @@ func (t *experimentRun) write(ctx context.Context, c plan.Case) bool {
 		})
 		return false
 	case c.Change.Invalid && a.Accepted():
-		t.cp.Violated(a, invariant.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
+		t.cp.Violated(a, invariant.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field,
+			Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
 		return c.Obstacle == plan.DryRun || t.recreateServiceUnderTest(ctx)
 	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayGetInternalError(c):
-		v := invariant.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
+		v := invariant.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code),
+			Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
 		t.keysNeedingRepeat[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
-		t.cp.Violated(a, invariant.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.description, Expected: "the request to be rejected"})
+		t.cp.Violated(a, invariant.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.description,
+			Expected: "the request to be rejected"})
 		return t.recreateServiceUnderTest(ctx)
 	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
 	case c.Obstacle == plan.DryRun && isAllocationError(a): // tolerate this: kube-apiserver only simulates allocation in a dry run, and separate checks test that

@@ -141,7 +141,8 @@ func findOverwrittenStatus(ctx context.Context, w *workspace.Workspace, found *e
 	svc.Spec.Selector, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = nil, new(check.NoLoadBalancerClass), new(false)
 	svc, err := insist.Create(ctx, services, svc)
 	if err == nil {
-		svc, err = services.Patch(ctx, svc.Name, types.MergePatchType, []byte(`{"status":{"loadBalancer":{"ingress":[{"hostname":"probe.invalid"}]}}}`), metav1.PatchOptions{}, "status")
+		svc, err = services.Patch(ctx, svc.Name, types.MergePatchType,
+			[]byte(`{"status":{"loadBalancer":{"ingress":[{"hostname":"probe.invalid"}]}}}`), metav1.PatchOptions{}, "status")
 	}
 	if err == nil {
 		_, err = insist.Create(ctx, w.Client.DiscoveryV1().EndpointSlices(w.Namespace()), testobjects.EndpointSlice(svc.Name, svc, w.PrimaryFamily()))
@@ -152,7 +153,8 @@ func findOverwrittenStatus(ctx context.Context, w *workspace.Workspace, found *e
 	_ = wait.PollUntilContextTimeout(ctx, transport.RetryPause, reaction, false, func(ctx context.Context) (bool, error) {
 		now, err := services.Get(ctx, svc.Name, metav1.GetOptions{})
 		if err == nil && now.ResourceVersion != svc.ResourceVersion && !reflect.DeepEqual(now.Status.LoadBalancer, svc.Status.LoadBalancer) {
-			found.Restrict(environment.OverwrittenStatus, fmt.Sprintf("status.loadBalancer became %s when an EndpointSlice was added", transport.MustJSON(now.Status.LoadBalancer)))
+			found.Restrict(environment.OverwrittenStatus,
+				fmt.Sprintf("status.loadBalancer became %s when an EndpointSlice was added", transport.MustJSON(now.Status.LoadBalancer)))
 		}
 		return found.Restricts(environment.OverwrittenStatus), err
 	})

@@ -35,7 +35,8 @@ func Surroundings(ctx context.Context, c candidate.Candidate) (found []environme
 	var probes []candidate.Probe
 	for _, a := range node.Addresses {
 		to := control.UnassignedAddress(&what, a)
-		probes = append(probes, candidate.Probe{From: check.FromPod(pod), To: netip.AddrPortFrom(to, 80), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: unassignedProbeTimeout})
+		probes = append(probes, candidate.Probe{From: check.FromPod(pod), To: netip.AddrPortFrom(to, 80), Protocol: corev1.ProtocolTCP,
+			Count: 1, Timeout: unassignedProbeTimeout})
 		found = append(found, environment.Surrounding{Clients: "pods", To: to, Protocol: corev1.ProtocolTCP})
 	}
 	outcomes, err := plane.Send(ctx, probes)

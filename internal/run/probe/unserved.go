@@ -87,7 +87,8 @@ func (p *featureProbe) startBackendAndClients(ctx context.Context) error {
 	if p.description.Has(spec.SCTP) {
 		ports = append(ports, candidate.PodPort{Name: "sctp", Protocol: corev1.ProtocolSCTP, Number: check.BackendPort})
 	}
-	if p.backend, err = p.plane.StartPod(ctx, candidate.Pod{PodName: candidate.PodName{Namespace: p.workspace.Namespace(), Name: "backend"}, Node: node, Ports: ports}); err != nil {
+	if p.backend, err = p.plane.StartPod(ctx,
+		candidate.Pod{PodName: candidate.PodName{Namespace: p.workspace.Namespace(), Name: "backend"}, Node: node, Ports: ports}); err != nil {
 		return err
 	}
 	p.clients = []candidate.Client{check.FromPod(client), check.Host(node)}
@@ -175,7 +176,8 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	if err != nil {
 		return nil, err
 	}
-	_, err = insist.Create(ctx, p.workspace.Client.DiscoveryV1().EndpointSlices(p.workspace.Namespace()), testobjects.EndpointSlice(svc.Name, svc, family, check.Endpoint(p.backend, family)))
+	_, err = insist.Create(ctx, p.workspace.Client.DiscoveryV1().EndpointSlices(p.workspace.Namespace()),
+		testobjects.EndpointSlice(svc.Name, svc, family, check.Endpoint(p.backend, family)))
 	return svc, err
 }
 
