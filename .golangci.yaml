@@ -133,6 +133,18 @@ linters:
             - github.com/service-conformance/conformance/internal/check
             - github.com/service-conformance/conformance/framework/check
           deny: *everything
+        around-a-check:
+          list-mode: lax
+          files: ["**/internal/check/**", "!$test"]
+          deny:
+            - {pkg: github.com/service-conformance/conformance/framework/check, desc: "imports run one way, see docs/contributing/architecture.md"}
+        below-the-state:
+          list-mode: lax
+          files: ["**/internal/check/**", "!**/internal/check/state/**", "!**/internal/check/control/**", "!**/internal/check/invariant/**", "!$test"]
+          deny:
+            - {pkg: github.com/service-conformance/conformance/internal/check/state, desc: only controls and invariants report to the running check}
+            - {pkg: github.com/service-conformance/conformance/internal/check/control, desc: only controls and invariants report to the running check}
+            - {pkg: github.com/service-conformance/conformance/internal/check/invariant, desc: only controls and invariants report to the running check}
         tier:
           list-mode: lax
           files: ["**/internal/tier/**", "!$test"]

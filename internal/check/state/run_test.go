@@ -27,6 +27,7 @@ func resultAfterCancel(t *testing.T, cause error) result.Result {
 	ctx, end := context.WithCancelCause(t.Context())
 	end(cause)
 	current = &running{declared: &harness.Declaration{Requirements: []spec.ID{spec.AllocUnique}, Timeout: time.Minute}, ctx: ctx}
+	NoteCases() // as Run does when the body ends
 	Judge(ginkgo.SpecReport{State: types.SpecStateFailed, Failure: types.Failure{Message: "expected 1, observed 2", FailureNodeType: types.NodeTypeIt}})
 	return got
 }

@@ -18,6 +18,7 @@ func judgeCheck(t *testing.T, id spec.ID, r *running, state types.SpecState) (go
 	defer func() { harness.Active.Sink, current = sink, nil }()
 	harness.Active.Sink = func(e result.Event) { got = e.Result }
 	current, r.ctx, r.declared = r, t.Context(), &harness.Declaration{Requirements: []spec.ID{id}}
+	NoteCases() // as Run does when the body ends
 	Judge(types.SpecReport{State: state, Failure: types.Failure{FailureNodeType: types.NodeTypeIt, Message: "not met within 1m0s"}})
 	return got
 }
