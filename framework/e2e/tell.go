@@ -73,7 +73,7 @@ func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdi
 	case verdict == result.NonConformant && c.KnownDeviation != nil:
 		t.Logf("known deviation: %s: %s", c.DisplayName(), c.KnownDeviation.Reason)
 	case len(c.BlockedBy[id]) > 0:
-		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(verdict), level, c.DisplayName(), plaintext.List(c.BlockedBy[id]))
+		fail("%s (%s): %s: probably because of %s", words.Result(verdict), level, c.DisplayName(), plaintext.List(c.BlockedBy[id]))
 	case verdict == result.NonConformant:
 		var text strings.Builder
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)

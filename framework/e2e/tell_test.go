@@ -81,7 +81,7 @@ func TestAnAssessmentTellsWhatBlocksIt(t *testing.T) {
 	})
 	var o recordingT
 	reportAssessment(&o, r, id, "above")
-	if !o.hasState(true, false) || !strings.Contains(o.text.String(), "it depends on a failed requirement: "+string(roots[0])) {
+	if !o.hasState(true, false) || !strings.Contains(o.text.String(), "probably because of "+string(roots[0])) {
 		t.Errorf("failed %v, skipped %v:\n%s", o.failed, o.skipped, &o.text)
 	}
 }

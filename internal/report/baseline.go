@@ -74,7 +74,7 @@ func (u *baselineUpdate) addReport(r *Report) error {
 		}
 		return errors.New("the run did not finish, so it may lack failures; " + advice)
 	}
-	if unknown := r.outcomesIn(verdict.Inconclusive); len(unknown) > 0 && len(r.failures())+len(r.passedRequirements()) == 0 {
+	if unknown := r.outcomesIn(verdict.Inconclusive); len(unknown) > 0 && len(r.failures())+len(r.passes()) == 0 {
 		return fmt.Errorf("the run decided nothing; fix this and repeat it: %s", visible(oneLine(unknown[0].Evidence)))
 	}
 	builtIn, err := Expectations{Extends: u.extends}.WithBuiltIn(&r.Candidate)
@@ -166,7 +166,7 @@ func (u *baselineUpdate) addFailuresOf(m *baselineRun) {
 			case c.Invariant || bug.IsSearch(c.Check) || f.foundByChance(): // the next run would see it in another check
 				u.accept(m, f.Requirement, c.Trigger(), c.Observed)
 			default:
-				u.list(m, f, shown.Requirement.ID, cmp.Or(shown.bug.Describe(), c.Observed))
+				u.list(m, f, shown.Requirement.ID, cmp.Or(shown.symptom.Describe(), c.Observed))
 			}
 		}
 	}
@@ -181,9 +181,7 @@ func (u *baselineUpdate) addFailuresOf(m *baselineRun) {
 
 // indexOfView returns the position of the entry under which a report shows the failure, or len(views).
 func indexOfView(views []failureView, f failure) int {
-	i := slices.IndexFunc(views, func(v failureView) bool {
-		return v.Requirement.ID == f.Requirement || slices.Contains(v.Also, f.Requirement)
-	})
+	i := slices.IndexFunc(views, func(v failureView) bool { return v.names(f.Requirement) })
 	if i < 0 {
 		return len(views)
 	}

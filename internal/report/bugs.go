@@ -1,20 +1,16 @@
 package report
 
 import (
-	"cmp"
-	"maps"
-	"math"
 	"slices"
-	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/explain"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file groups the failures of a report into bugs. Every output format, the baseline and the comparison of reports use it.
+// This file has package explain group the failures of a report into bugs. Every output format, the baseline and the comparison of reports use it.
 
 // failure is one check's outcome for one requirement (usually failed or inconclusive). cases describes each failed test case as structured data.
 type failure struct {
@@ -90,119 +86,73 @@ func (f failure) mayShowBug(b bug.Bug) bool {
 	return f.showsBug(b) || x != nil && x.Own && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(x.Requirement, c) })
 }
 
-// passedRequirements returns the requirements that held in at least one check that had no failure.
-func (r *Report) passedRequirements() map[spec.ID]bool {
-	all := map[spec.ID]bool{}
+// passes returns where each requirement held in a check that had no failure.
+func (r *Report) passes() explain.Passes {
+	all := explain.Passes{}
 	for _, o := range r.outcomesIn(verdict.Held, verdict.Bounded) {
-		all[o.Requirement] = all[o.Requirement] || o.check.Failure == nil
+		if o.check.Failure == nil {
+			all[o.Requirement] = append(all[o.Requirement], o.check.ServiceCIDR)
+		}
 	}
 	return all
 }
 
-func (r *Report) bugsOf(failures []failure) []bug.Bug {
-	return bug.Group(toBugFailures(failures), r.passedRequirements())
-}
-
-func toBugFailures(failures []failure) (all []bug.Failure) {
+func (r *Report) group(failures []failure, catalogue *spec.Catalogue) []explain.Bug {
+	var all []explain.Failure
 	for _, f := range failures {
-		if len(f.cases) > 0 && !f.check.lacksFacts {
-			held := slices.DeleteFunc(f.Facts(true), func(c bug.Facts) bool { return c == bug.Facts{} })
-			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.checkIndex, Incidental: f.Incidental})
-		}
+		all = append(all, explain.Failure{
+			Outcome: f.Outcome, Check: f.checkIndex, ServiceCIDR: f.check.ServiceCIDR, Cases: f.cases, Main: f.check.Requirements[0] == f.Requirement,
+		})
 	}
-	return all
+	return explain.Group(all, r.passes(), catalogue)
 }
 
-func (r *Report) unexpectedBugs() []bug.Bug {
-	return r.bugsOf(slices.DeleteFunc(r.failures(), func(f failure) bool { return f.knownDeviation() != nil }))
-}
-
-// indexOfCoveringBug returns the index of the bug that covers the first case in which check c failed requirement id, or -1.
-func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
-	for _, o := range c.Recorded() {
-		if o.Requirement == id {
-			return slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Covers(id, o.Facts(false)[0]) })
-		}
+// bugsOf returns the patterns by which the bugs behind some failures are recognized in another report.
+func (r *Report) bugsOf(failures []failure) (bugs []bug.Bug) {
+	described := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return len(f.cases) == 0 || f.check.lacksFacts })
+	for _, b := range r.group(described, r.catalogue()) {
+		bugs = append(bugs, b.Bug)
 	}
-	return -1
+	return bugs
 }
 
-// failureViews returns the failures that are not known deviations, MUSTs first. Requirements that fail together, or because of one another,
-// share a view.
+// unexpectedBugs returns the bugs behind the claimed failures that are not known deviations.
+func (r *Report) unexpectedBugs(catalogue *spec.Catalogue) []explain.Bug {
+	verdicts := r.ByID()
+	return r.group(slices.DeleteFunc(r.failures(), func(f failure) bool {
+		_, accepted := f.check.accepted()[f.Requirement]
+		return accepted || verdicts[f.Requirement].Verdict == result.NotApplicable
+	}), catalogue)
+}
+
+// failureViews returns an entry for each unexpected bug, MUSTs first.
 func (r *Report) failureViews() (views []failureView) {
-	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != result.NonConformant || len(v.BlockedBy) > 0 })
-	blocks := map[spec.ID]int{}
-	for _, root := range r.Roots {
-		blocks[root.Requirement] = root.Blocks
-	}
-	for _, b := range sixbehaviors.All() {
-		for i, id := range b.DefinedBy { // sort the requirements that define a headline behavior first, in their listed order
-			blocks[id] = math.MaxInt - i
-		}
-	}
-	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int {
-		return cmp.Or(cmp.Compare(bug.Level(b.ID), bug.Level(a.ID)), cmp.Compare(blocks[b.ID], blocks[a.ID]))
-	})
-	bugs := r.unexpectedBugs()
-	for _, q := range r.Requirements { // also show a requirement that is blamed on another failure but has its own bug
-		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
-		if own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
-			failed = append(failed, q)
-		}
-	}
-	for _, q := range failed {
-		checks, _ := r.FailedChecks(q.ID) // on error, checks is empty
-		byBug := map[int][]*CheckVerdict{}
-		for _, c := range checks {
-			if k := indexOfCoveringBug(bugs, c, q.ID); c.KnownDeviation == nil {
-				byBug[k] = append(byBug[k], c)
+	for _, b := range r.unexpectedBugs(r.catalogue()) {
+		var checks []*CheckVerdict
+		for _, f := range b.Failures {
+			if f.Requirement == b.Requirement {
+				checks = append(checks, r.Checks[f.Check].For(b.Requirement))
 			}
 		}
-		shown, isOwn := slices.Sorted(maps.Keys(byBug)), func(k int) bool { return k < 0 || bugs[k].Names(q.ID) }
-		for _, k := range shown {
-			if !isOwn(k) && slices.ContainsFunc(shown, isOwn) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
-				continue // skip this bug: it is shown under the failed requirement that it belongs to
-			}
-			own := r.failureView(q.ID, byBug[k])
-			if k >= 0 {
-				own.bug = bugs[k]
-			}
-			if i := slices.IndexFunc(views, func(v failureView) bool { return v.isSameBugAs(&own) }); i < 0 {
-				views = append(views, own)
-			} else if v := &views[i]; v.Requirement.ID != q.ID && !slices.Contains(v.Also, q.ID) {
-				v.Also = append(v.Also, q.ID)
+		sortByReproductionEffort(checks, b.Requirement)
+		v := r.failureView(b.Requirement, checks)
+		v.symptom = b.Symptom
+		for _, f := range b.Failures {
+			if f.Requirement != b.Requirement && !slices.Contains(v.Also, f.Requirement) {
+				v.Also = append(v.Also, f.Requirement)
 			}
 		}
+		views = append(views, v)
 	}
 	for _, q := range r.Requirements {
-		i := slices.IndexFunc(views, func(v failureView) bool {
-			return slices.ContainsFunc(q.BlockedBy, func(id spec.ID) bool { return id == v.Requirement.ID || slices.Contains(v.Also, id) })
-		})
-		switch {
-		case i < 0, slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return f.ID == q.ID }):
-		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.KnownDeviation == nil && c.Violates(q.ID) }):
-			views[i].Also = append(views[i].Also, q.ID)
-		default:
+		i := slices.IndexFunc(views, func(v failureView) bool { return slices.ContainsFunc(q.BlockedBy, v.names) })
+		if i >= 0 && q.Verdict == result.Unknown {
 			views[i].Blocked = append(views[i].Blocked, q.ID)
 		}
 	}
 	return views
 }
 
-// isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms, so failures also match if
-// they concern the same Service field, or allocation counts in the same sixbehaviors.Behavior, unless their failed cases show distinct bugs.
-func (v *failureView) isSameBugAs(other *failureView) bool {
-	a, b := v.Requirement, other.Requirement
-	switch {
-	case v.bug.Typed() && v.bug == other.bug, a.ID != b.ID && v.Check.Violates(b.ID) && v.Check.For(b.ID).Failure.Message == v.message:
-		return true
-	case !v.bug.Typed() || v.Check.Suite == "proxy" || other.Check.Suite == "proxy" || v.bug.Apart(other.bug.Pattern):
-		return false
-	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && sixbehaviors.Of(a.ID) != "":
-		return sixbehaviors.Of(a.ID) == sixbehaviors.Of(b.ID)
-	}
-	return a.ID == b.ID || (v.bug.Observed == other.bug.Observed || v.bug.Request+other.bug.Request == "") &&
-		slices.ContainsFunc(a.Sources, func(source string) bool {
-			return strings.Contains(source, "#spec.") && slices.Contains(b.Sources, source)
-		})
+func (v *failureView) names(id spec.ID) bool {
+	return id == v.Requirement.ID || slices.Contains(v.Also, id)
 }

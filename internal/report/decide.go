@@ -123,8 +123,8 @@ func countsOf(requirements []*verdict.Requirement) (n Counts) {
 type Live struct {
 	deviations []*Expectation
 	policy     verdict.Policy
-	failed     []CheckVerdict
-	decisions  [][]verdict.Decision
+	// failed has the checks so far with a failure that no earlier one explains.
+	failed []CheckVerdict
 }
 
 // NewLive returns a Live for a run that has no results yet.
@@ -140,11 +140,10 @@ func (l *Live) Judge(res result.Result) *CheckVerdict {
 	}
 	c.accept(l.deviations)
 	decided := verdict.Decide([]verdict.Record{c.toRecord()}, verdict.Claim{}, l.policy, spec.Default()).Outcomes[0]
-	soFar, decisions := &Report{Checks: append(l.failed, *c)}, append(l.decisions, decided)
-	soFar.annotateCauses(spec.Default(), decisions)
-	c.Effect, c.BlockedBy = effectOf(decided), soFar.Checks[len(l.failed)].BlockedBy
-	if c.Verdict == result.NonConformant && !c.isExplained() {
-		l.failed, l.decisions = soFar.Checks, decisions
+	soFar := &Report{Checks: append(l.failed, *c)}
+	c.Effect, c.BlockedBy = effectOf(decided), blockedBy(soFar.unexpectedBugs(spec.Default()), len(l.failed), c.Recorded(), decided, spec.Default())
+	if c.Verdict == result.NonConformant && c.KnownDeviation == nil && !c.isExplained() {
+		l.failed = soFar.Checks
 	}
 	return c
 }

@@ -100,8 +100,12 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	if len(failed) == 0 {
 		return nil, fmt.Errorf("%s: %w", id, ErrNoDefect)
 	}
-	slices.SortStableFunc(failed, func(a, b *CheckVerdict) int { return cmp.Compare(a.reproductionEffort(id), b.reproductionEffort(id)) })
+	sortByReproductionEffort(failed, id)
 	return failed, nil
+}
+
+func sortByReproductionEffort(checks []*CheckVerdict, id spec.ID) {
+	slices.SortStableFunc(checks, func(a, b *CheckVerdict) int { return cmp.Compare(a.reproductionEffort(id), b.reproductionEffort(id)) })
 }
 
 func (c *CheckVerdict) reproductionEffort(id spec.ID) int {

@@ -39,8 +39,8 @@ type failureView struct {
 	// Rerun is the command that repeats the check. It ends with rerunFlags, the extra flags needed to reproduce this failure.
 	Rerun, rerunFlags string
 
-	// bug is the bug that the failure was grouped under. It is empty if the report's format is too old to identify bugs.
-	bug bug.Bug
+	// symptom describes the main wrong result. It is empty if the report's format is too old to record one.
+	symptom bug.Pattern
 	// allCases lists the cases shown in the table, and failedCases only those that failed.
 	allCases, failedCases []verdict.Case
 	message               string

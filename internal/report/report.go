@@ -63,7 +63,7 @@ type Report struct {
 	Profiles     []ProfileVerdict     `json:"profiles,omitempty"`
 	Requirements []RequirementVerdict `json:"requirements"`
 	Checks       []CheckVerdict       `json:"checks"`
-	// Roots are the requirements that are not met and that nothing blocks, those that block most first; known deviations are left aside.
+	// Roots are the requirements that failed and that no other failure explains, in the order of the entries; known deviations are left aside.
 	Roots []Root `json:"roots,omitempty"`
 	// TimeToConsistency is how long the data plane took to follow changes; nil if no check of traffic measured it.
 	TimeToConsistency *TimeToConsistency `json:"timeToConsistency,omitempty"`

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// Root is a root cause: a failed requirement that depends on no other failed requirement. Failures that it probably causes are marked blocked.
+// Root is a failed requirement that no other failure explains.
 type Root struct {
 	Requirement spec.ID `json:"requirement"`
 	// Blocks is the number of requirements that are blocked by this one.
@@ -70,35 +69,48 @@ func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) result.Verdict {
 
 // annotateCauses sets r.Roots, and BlockedBy in checks and requirements. The requirements' verdicts must already be set.
 func (r *Report) annotateCauses(catalogue *spec.Catalogue, decisions [][]verdict.Decision) {
-	var records []explain.Record
+	bugs, causes, isRoot := r.unexpectedBugs(catalogue), map[spec.ID][]spec.ID{}, map[spec.ID]bool{}
 	for i := range r.Checks {
-		records = append(records, explain.Record{ServiceCIDR: r.Checks[i].ServiceCIDR, Outcomes: r.Checks[i].Recorded()})
-	}
-	by, own := map[spec.ID][]spec.ID{}, map[spec.ID]bool{}
-	for i, causes := range explain.Causes(records, decisions, catalogue) {
-		r.Checks[i].BlockedBy = causes
-		for k, o := range records[i].Outcomes {
-			by[o.Requirement] = append(by[o.Requirement], causes[o.Requirement]...)
-			own[o.Requirement] = own[o.Requirement] || decisions[i][k].Verdict == verdict.Failed && causes[o.Requirement] == nil
+		c := &r.Checks[i]
+		c.BlockedBy = blockedBy(bugs, i, c.Recorded(), decisions[i], catalogue)
+		for k, o := range c.Recorded() {
+			causes[o.Requirement] = append(causes[o.Requirement], c.BlockedBy[o.Requirement]...)
+			isRoot[o.Requirement] = isRoot[o.Requirement] || decisions[i][k].Verdict == verdict.Failed && c.BlockedBy[o.Requirement] == nil
 		}
 	}
 	blocks := map[spec.ID]int{}
 	for i := range r.Requirements {
-		v := &r.Requirements[i]
-		if own[v.ID] {
+		if v := &r.Requirements[i]; !isRoot[v.ID] {
+			v.BlockedBy = union(causes[v.ID])
+			for _, root := range v.BlockedBy {
+				blocks[root]++
+			}
+		}
+	}
+	for _, b := range bugs {
+		for _, id := range slices.Concat([]string{string(b.Requirement)}, b.Also.List()) {
+			if id := spec.ID(id); isRoot[id] {
+				r.Roots, isRoot[id] = append(r.Roots, Root{id, blocks[id]}), false
+			}
+		}
+	}
+}
+
+// blockedBy returns the probable causes of the failed and inconclusive outcomes of one check, or nil if none has any.
+func blockedBy(bugs []explain.Bug, check int, outcomes []result.Outcome, decisions []verdict.Decision, catalogue *spec.Catalogue) map[spec.ID][]spec.ID {
+	all := map[spec.ID][]spec.ID{}
+	for k, o := range outcomes {
+		if on := decisions[k].Verdict; on != verdict.Failed && on != verdict.Unknown {
 			continue
 		}
-		v.BlockedBy = union(by[v.ID])
-		for _, root := range v.BlockedBy {
-			blocks[root]++
+		if causes := explain.Causes(bugs, check, &o, catalogue); len(causes) > 0 {
+			all[o.Requirement] = causes
 		}
 	}
-	for _, v := range r.Requirements {
-		if v.Verdict == result.NonConformant && !v.KnownDeviation && len(v.BlockedBy) == 0 {
-			r.Roots = append(r.Roots, Root{v.ID, blocks[v.ID]})
-		}
+	if len(all) == 0 {
+		return nil
 	}
-	slices.SortStableFunc(r.Roots, func(a, b Root) int { return cmp.Compare(b.Blocks, a.Blocks) })
+	return all
 }
 
 const maxShownRootCauses = 5

@@ -26,7 +26,7 @@ func newTestCatalogue(t *testing.T, levels map[spec.ID]spec.Level, buildsOn stri
 		if strings.HasSuffix(string(id), "g") {
 			feature = "G"
 		}
-		text += fmt.Sprintf("- {id: %s, statement: It holds., level: %s, sources: [page#part], feature: %s}\n", id, level, feature)
+		text += fmt.Sprintf("- {id: %s, statement: It holds., level: %s, sources: [page#%[1]s], feature: %[3]s}\n", id, level, feature)
 	}
 	if buildsOn != "" {
 		text += "buildsOn:\n" + buildsOn
@@ -118,10 +118,11 @@ func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 	accepted := resultOf("alloc-c", "x", result.NonConformant).WithOutcomes([]result.Outcome{
 		{Requirement: "alloc-c", State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Observed: bug.Accepted}}}},
 	})
-	for between, want := range map[result.Verdict]result.Verdict{result.Conformant: result.NonConformant, result.NonConformant: explained} {
+	// Whether alloc-b passes or is listed under alloc-a, it is no link to a different wrong result.
+	for _, between := range []result.Verdict{result.Conformant, result.NonConformant} {
 		r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), resultOf("alloc-b", "x", between), accepted})
-		if got := verdictsByRequirement(r)["alloc-c"]; got != want {
-			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
+		if got := verdictsByRequirement(r)["alloc-c"]; got != result.NonConformant {
+			t.Errorf("through a requirement that is %s: got %s", between, got)
 		}
 	}
 }
@@ -130,7 +131,10 @@ func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
 	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n")
 	both := resultOf("alloc-b", "x", result.NonConformant)
 	both.Requirements = []spec.ID{"alloc-b", "alloc-c"}
-	r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), both})
+	apart := both.WithOutcomes([]result.Outcome{
+		{Requirement: "alloc-b", State: verdict.Violated, Evidence: "one assertion"}, {Requirement: "alloc-c", State: verdict.Violated, Evidence: "another"},
+	})
+	r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), apart})
 	if got := verdictsByRequirement(r); got["alloc-b"] != explained || got["alloc-c"] != result.NonConformant {
 		t.Errorf("verdicts %v", got)
 	}
@@ -276,7 +280,7 @@ func TestWhatACheckDidNotComeToDoesNotGoBackToItself(t *testing.T) {
 		withServiceCIDR("10.0.0.0/24", resultOf("alloc-x", "x", result.NonConformant)), withServiceCIDR("10.0.0.0/20", resultOf("alloc-x", "x", result.Conformant)),
 		withServiceCIDR("10.0.0.0/24", resultOf("alloc-a", "x", result.NonConformant)), both,
 	})
-	if line := r.RootsLine(); line != "2 requirements failed, blocking 1 more: alloc-x (blocks 1), alloc-b" {
+	if line := r.RootsLine(); line != "1 requirement failed, blocking 2 more: alloc-x" {
 		t.Errorf("%s\n%+v", line, r.Checks)
 	}
 }

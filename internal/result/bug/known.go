@@ -41,7 +41,7 @@ type Case struct {
 
 // Trigger returns a pattern for the case without what is an accident of its check: the client, the address and the settings that add addresses.
 func (c *Case) Trigger() Pattern {
-	return Pattern{When: c.When.Defined().triggeringSettings(), Field: Set(c.Field), Observed: Set(c.Observed)}
+	return Pattern{When: c.When.Defined().Triggering(), Field: Set(c.Field), Observed: Set(c.Observed)}
 }
 
 // Accepts reports whether the known deviation accepts a failed case. It is the only matcher: verdicts, baselines, comparisons of reports and the

@@ -38,20 +38,6 @@ func (p Pattern) Matches(f Facts) bool {
 		p.Field.isEmptyOrHas(f.Field) && p.Value.isEmptyOrHas(f.Value) && p.When.areSatisfiedBy(f.When)
 }
 
-// Apart reports whether bug p cannot be the cause of bug q. That holds in three situations:
-//   - Affinity outlasts its timeout in q, and p shows no sign of that.
-//   - Both are traffic bugs, and q has a different wrong result and lacks p's settings.
-//   - The API server accepts invalid values of different fields, and only one of the two bugs occurs on create.
-func (p Pattern) Apart(q Pattern) bool {
-	if q.Observed == AffinityKept && (p.To != "" || p.Observed.Has(AffinityLost)) {
-		return !p.Observed.Has(AffinityKept) && !p.Observed.Has(Unbalanced)
-	}
-	if p.To != "" && q.To != "" {
-		return !p.When.areSatisfiedBy(q.When) && !slices.ContainsFunc(q.Observed.List(), p.Observed.Has)
-	}
-	return p.Observed == Accepted && q.Observed == Accepted && p.Field != q.Field && p.Request.Has("create") != q.Request.Has("create")
-}
-
 // Names reports whether the bug lists a requirement as broken.
 func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || b.Also.Has(string(id)) }
 

@@ -147,8 +147,8 @@ func (s Settings) Defined() (kept Settings) {
 	return kept
 }
 
-// triggeringSettings returns the settings that can trigger a bug. It omits ports, type and externalIPs, which only add addresses.
-func (s Settings) triggeringSettings() Settings {
+// Triggering returns the settings that can trigger a bug. It omits ports, type and externalIPs, which only add addresses.
+func (s Settings) Triggering() Settings {
 	return s.filter(func(name, _ string) bool {
 		return name != "ports" && name != "type" && name != "externalIPs"
 	})

@@ -144,10 +144,14 @@ func (m *failedMusts) followsFrom(o *Outcome, base spec.ID) bool {
 	if len(causes) == 0 {
 		return false
 	}
-	shared := slices.DeleteFunc(slices.Clone(causes[0].Settings), func(s string) bool {
-		return slices.ContainsFunc(causes, func(c *Outcome) bool { return !slices.Contains(c.Settings, s) })
-	})
-	if len(shared) == 0 && len(causes) < m.passes[base] || slices.ContainsFunc(shared, func(s string) bool { return !slices.Contains(o.Settings, s) }) {
+	var settings []bug.Settings
+	for _, c := range causes {
+		for _, f := range c.Facts(false) {
+			settings = append(settings, f.When)
+		}
+	}
+	shared := bug.Pattern{When: bug.Common(settings...).Essential()}
+	if !shared.Typed() && len(causes) < m.passes[base] || !slices.ContainsFunc(o.Facts(false), shared.Matches) {
 		return false
 	}
 	sameResult := func(c *Outcome) bool { return c.Facts(false)[0].Observed == o.Facts(false)[0].Observed }

@@ -45,8 +45,7 @@ type Outcome struct {
 	Cases []string `json:"cases,omitempty"`
 	// TestedBy is what a run needs to test a requirement that was left out, such as "--slow".
 	TestedBy string `json:"testedBy,omitempty"`
-	// Incidental marks a failure that a check found while testing something else. Such a failure may need a rare combination of settings, so it is
-	// never treated as the cause of failures in other checks.
+	// Incidental marks a failure that a check found while testing something else. Such a failure may need a rare combination of settings.
 	Incidental bool `json:"incidental,omitempty"`
 	// SetUp marks a failure during the check's setup, before the change that the check is meant to test.
 	SetUp bool `json:"setUp,omitempty"`
