@@ -281,6 +281,7 @@ linters:
           deny:
             - {pkg: k8s.io/kubernetes, desc: "the reference is an independent reading of the specification"}
             - {pkg: k8s.io/apiserver, desc: "the reference is an independent reading of the specification"}
+            - {pkg: github.com/service-conformance/conformance/internal/catalogue/servicefield, desc: "the reference is an independent reading of the specification"}
             - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: "no tier knows another one"}
             - {pkg: github.com/service-conformance/conformance/internal/tier/cluster, desc: "no tier knows another one"}
             - {pkg: github.com/service-conformance/conformance/internal/tier/kindcluster, desc: "no tier knows another one"}

@@ -1,5 +1,6 @@
 // Package servicefield declares the fields of a Service in one table, All. The features that a request needs, the settings that identify
-// a bug, and the defaults that a failure omits derive from it. See docs/contributing/add-a-field.md.
+// a bug, the defaults that a failure omits, and the generated writes of plain fields derive from it. The reference must not use it.
+// See docs/contributing/add-a-field.md.
 package servicefield
 
 import (
@@ -7,6 +8,8 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Field is a field of a Service.
@@ -22,6 +25,27 @@ type Field struct {
 	FeatureByValue map[string]string
 	// Setting is how the field appears in the identity of a bug. It has no Name if the field does not.
 	Setting Setting
+	// Effects lists the requirements that the oracle names for the field's effect on traffic. A generated check can fail each of them.
+	Effects []spec.ID
+	// Plain is set for a field with one value, which the server stores as it is sent. The model of writes then needs no code for it.
+	Plain *Plain
+}
+
+// Plain tells the model of writes how to try a field, and which requirement a wrong result breaks.
+type Plain struct {
+	// Set gives the field a value. The empty one unsets it.
+	Set func(*corev1.Service, string)
+	// NeedsClusterIP keeps the field off ExternalName Services.
+	NeedsClusterIP bool
+	// Valid must be stored, and Invalid, if there is one, rejected. Unset is the requirement that the field may be omitted.
+	Valid, Invalid Example
+	Unset          spec.ID
+}
+
+// Example is a value of a field, with the requirement that says how a server must treat it.
+type Example struct {
+	Value       string
+	Requirement spec.ID
 }
 
 // Setting is a property of a Service, its endpoints or a request that can trigger a bug.
@@ -69,6 +93,19 @@ func Features(services ...*corev1.Service) (features []string) {
 	return slices.DeleteFunc(slices.Compact(features), func(feature string) bool { return feature == "" })
 }
 
+// PlainFields returns the fields that have Plain set.
+func PlainFields() []Field {
+	return slices.DeleteFunc(slices.Clone(All), func(f Field) bool { return f.Plain == nil })
+}
+
+// Effects returns the Effects of all fields.
+func Effects() (ids []spec.ID) {
+	for _, f := range All {
+		ids = append(ids, f.Effects...)
+	}
+	return ids
+}
+
 // value reads a field that is unset if it has the zero value.
 func value[T comparable](v T) []string {
 	if v == *new(T) {
@@ -83,6 +120,13 @@ func optional[T any](v *T) []string {
 		return nil
 	}
 	return []string{fmt.Sprint(*v)}
+}
+
+func nilIfEmpty(v string) *string {
+	if v == "" {
+		return nil
+	}
+	return &v
 }
 
 func each[E any](list []E, get func(E) []string) (values []string) {

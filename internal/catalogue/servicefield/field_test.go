@@ -28,6 +28,18 @@ func TestGetReadsTheFieldAtPath(t *testing.T) {
 	}
 }
 
+func TestSetWritesWhatGetReads(t *testing.T) {
+	for _, f := range PlainFields() {
+		svc := decodeObject(nil)
+		if f.Plain.Set(svc, f.Plain.Valid.Value); !slices.Equal(f.Get(svc), []string{f.Plain.Valid.Value}) {
+			t.Errorf("%s is %q after it was set to %s", f.Path, f.Get(svc), f.Plain.Valid.Value)
+		}
+		if f.Plain.Set(svc, ""); len(f.Get(svc)) > 0 {
+			t.Errorf("%s is %q after it was unset", f.Path, f.Get(svc))
+		}
+	}
+}
+
 func TestFeaturesOfBodies(t *testing.T) {
 	for body, want := range map[string][]string{
 		``:                                    nil,

@@ -77,6 +77,12 @@ var All = []Field{{
 	Path:    "spec.publishNotReadyAddresses",
 	Get:     func(s *corev1.Service) []string { return value(s.Spec.PublishNotReadyAddresses) },
 	Setting: Setting{Name: "publishNotReadyAddresses", Values: []string{"false", "true"}},
+	Effects: []spec.ID{spec.ProxyPublishNotReadyTraffic},
+	Plain: &Plain{
+		Set:   func(s *corev1.Service, v string) { s.Spec.PublishNotReadyAddresses = v == "true" },
+		Valid: Example{"true", spec.APIPublishNotReadyAddresses},
+		Unset: spec.APIPublishNotReadyAddresses,
+	},
 }, {
 	Path:           "spec.sessionAffinity",
 	Get:            func(s *corev1.Service) []string { return value(s.Spec.SessionAffinity) },
@@ -93,6 +99,17 @@ var All = []Field{{
 	Get:     func(s *corev1.Service) []string { return optional(s.Spec.TrafficDistribution) },
 	Feature: spec.FeatureTrafficDistribution,
 	Setting: Setting{Name: "trafficDistribution", Values: []string{"unset", "set"}, When: isSet},
+	Effects: []spec.ID{
+		spec.ProxyTrafficDistributionLocalFirst, spec.ProxyTrafficDistributionNodeFallsBack,
+		spec.ProxyTrafficDistributionSameNode, spec.ProxyTrafficDistributionSameZone,
+	},
+	Plain: &Plain{
+		Set:            func(s *corev1.Service, v string) { s.Spec.TrafficDistribution = nilIfEmpty(v) },
+		NeedsClusterIP: true,
+		Valid:          Example{"PreferClose", spec.APITrafficDistributionPreferClose},
+		Invalid:        Example{"Nearest", spec.APITrafficDistributionUnknown},
+		Unset:          spec.APITrafficDistributionOptional,
+	},
 }, {
 	Path:    "spec.type",
 	Get:     func(s *corev1.Service) []string { return value(s.Spec.Type) },

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
 )
 
 // Cluster is what the model needs to know about the API server.
@@ -43,6 +44,7 @@ func (k Cluster) Compare(w Write, stored *corev1.Service) []Difference {
 		return c.differences
 	}
 	c.comparePlainFields()
+	c.compareDeclaredFields(old, stored)
 	c.compareAffinity()
 	c.compareTrafficPolicies()
 	c.compareLoadBalancerFields()
@@ -109,12 +111,25 @@ func (c *comparison) comparePlainFields() {
 	if !c.providerMaySet(old.ExternalIPs, sent.ExternalIPs) {
 		c.expectAsSent("spec.externalIPs", old.ExternalIPs, sent.ExternalIPs, got.ExternalIPs)
 	}
-	c.expectAsSent("spec.publishNotReadyAddresses", old.PublishNotReadyAddresses, sent.PublishNotReadyAddresses, got.PublishNotReadyAddresses, spec.APIPublishNotReadyAddresses)
-	distribution := spec.APITrafficDistributionPreferClose
-	if sent.TrafficDistribution == nil {
-		distribution = spec.APITrafficDistributionOptional
+}
+
+var plainFields = servicefield.PlainFields()
+
+// compareDeclaredFields compares the fields that the table of fields declares as plain.
+func (c *comparison) compareDeclaredFields(old, stored *corev1.Service) {
+	for _, f := range plainFields {
+		valueIn := func(svc *corev1.Service) *string {
+			if values := f.Get(svc); len(values) > 0 {
+				return &values[0]
+			}
+			return nil
+		}
+		sent, breaks := valueIn(c.Requested), f.Plain.Valid.Requirement
+		if sent == nil {
+			breaks = f.Plain.Unset
+		}
+		c.expectAsSent(f.Path, valueIn(old), sent, valueIn(stored), breaks)
 	}
-	c.expectAsSent("spec.trafficDistribution", old.TrafficDistribution, sent.TrafficDistribution, got.TrafficDistribution, distribution)
 }
 
 // providerMaySet reports whether a field is left to the cluster's load balancer provider, whose webhook or controller may fill it in.

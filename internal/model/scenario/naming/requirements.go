@@ -1,9 +1,14 @@
 package naming
 
-import "github.com/service-conformance/conformance/framework/spec"
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
+)
 
 // Diagnosable lists the requirements under which a failed traffic probe can be reported, whichever check sent it.
-var Diagnosable = []spec.ID{
+var Diagnosable = slices.Sorted(slices.Values(append(servicefield.Effects(),
 	spec.ProxyAddressWithdrawn, spec.ProxyAffinityBackendAdded, spec.ProxyAffinityBackendLost, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout, spec.ProxyAppProtocolForwarded,
 	spec.ProxyCapturesPort, spec.ProxyClientAddressKept, spec.ProxyClusterIPReachable, spec.ProxyConditionUnset, spec.ProxyDualStackAddresses,
 	spec.ProxyEndpointAdded, spec.ProxyEndpointPortNameMatched, spec.ProxyEndpointRemoved, spec.ProxyEndpointSlicesJoined, spec.ProxyEndpointWithoutNodeRemote,
@@ -15,13 +20,12 @@ var Diagnosable = []spec.ID{
 	spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerIPModeProxy,
 	spec.ProxyLoadBalancerLocal, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesExternalIPs,
 	spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesZero, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyNodePortReachable,
-	spec.ProxyOtherTrafficUnaffected, spec.ProxyPortsIndependent, spec.ProxyPublishNotReadyTraffic, spec.ProxyReadyUnsetUsed, spec.ProxySelectorAllLabels,
+	spec.ProxyOtherTrafficUnaffected, spec.ProxyPortsIndependent, spec.ProxyReadyUnsetUsed, spec.ProxySelectorAllLabels,
 	spec.ProxySelectorlessEndpointsMirrored, spec.ProxyServiceProxyName, spec.ProxyServiceRecreated, spec.ProxyServiceRemoved, spec.ProxySlicePortNames,
 	spec.ProxySliceRelabeled, spec.ProxyTargetPortName, spec.ProxyTargetPortNumber, spec.ProxyTerminatingAvoided, spec.ProxyTerminatingClusterUsed,
 	spec.ProxyTerminatingHealthCheckFails, spec.ProxyTerminatingLocalUsed, spec.ProxyTopologyHintsIncomplete, spec.ProxyTopologyHintsUsed,
-	spec.ProxyTrafficDistributionLocalFirst, spec.ProxyTrafficDistributionNodeFallsBack, spec.ProxyTrafficDistributionSameNode,
-	spec.ProxyTrafficDistributionSameZone, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPForwarded, spec.ProxyUnreadyEndpointAvoided, spec.ProxyVIPForEveryType,
-}
+	spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPForwarded, spec.ProxyUnreadyEndpointAvoided, spec.ProxyVIPForEveryType,
+)))
 
 // OfHistories lists the further requirements that only multi-step scenarios (package histories) can be reported under.
 var OfHistories = []spec.ID{

@@ -14,6 +14,11 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	table, err := os.ReadFile("../../../catalogue/servicefield/table.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	list = append(list, bytes.ReplaceAll(table, []byte("}"), []byte(","))...)
 	list = append(list, "spec.ProxyAffinityTimeoutDefault,spec.ProxyHealthCheckPortCloses,"...) // the few checks that can fail these declare them separately
 	const suite, engine = "../../../../suites/proxy/", "../../../engine/"
 	for _, path := range []string{
@@ -26,7 +31,7 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 		}
 		for _, name := range regexp.MustCompile(`spec\.Proxy\w+`).FindAll(source, -1) {
 			if !bytes.Contains(list, append(slices.Clip(name), ',')) {
-				t.Errorf("%s names %s: add it to Diagnosable", path, name)
+				t.Errorf("%s names %s: add it to Diagnosable, or to the Effects of its field", path, name)
 			}
 		}
 	}

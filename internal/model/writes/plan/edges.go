@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,12 +26,11 @@ var validEdgeChanges = []*Change{
 }
 
 // invalidEdgeChanges are never dry runs, because a server that ignores a SHOULD of these would then seem to break a MUST.
-var invalidEdgeChanges = []*Change{
+var invalidEdgeChanges = slices.Concat([]*Change{
 	invalidChange("type", "the type clusterip", spec.APITypeValues, isClusterIP, editSpec(func(s *corev1.ServiceSpec) { s.Type = "clusterip" })),
 	invalidChange("type", "a node port and no cluster IP", spec.APIHeadlessType, isHeadless, toNodePort),
 	invalidChange("type", "a load balancer and no cluster IP", spec.APIHeadlessType, isHeadless, toLoadBalancer),
-	invalidChange("trafficDistribution", "the trafficDistribution Nearest", spec.APITrafficDistributionUnknown, hasClusterIP, setDistribution("Nearest")),
-
+}, plainChanges.invalid, []*Change{
 	invalidChange("loadBalancerSourceRanges", "a source range that is no CIDR", spec.APILoadBalancerSourceRanges, isLoadBalancer, setSourceRange("198.51.100.0")),
 	invalidChange("loadBalancerSourceRanges", "host bits in a source range", spec.APILoadBalancerSourceRangesStrict, isLoadBalancer, setSourceRange("198.51.100.7/24")),
 	invalidChange("loadBalancerSourceRanges", "a source range on another type", spec.APILoadBalancerSourceRangesType, not(isLoadBalancer), setSourceRange("198.51.100.0/24")),
@@ -67,7 +67,7 @@ var invalidEdgeChanges = []*Change{
 		func(s *corev1.Service, e *Env) { s.Spec.IPFamilies = []corev1.IPFamily{e.family(s, 0), e.family(s, 1)} }).withVerbs(nonMergingVerbs...).requiringDualStack(),
 	invalidChange("ipFamilies", "the other IP family", spec.APIIPFamiliesPrimaryImmutable, allOf(hasClusterIP, not(isDualStack)),
 		func(s *corev1.Service, e *Env) { s.Spec.IPFamilies = []corev1.IPFamily{e.family(s, 1)} }).withVerbs(nonMergingVerbs...).requiringDualStack(),
-}
+})
 
 // dryRunChanges are invalid, and sent only as dry runs, because a cloud would provision a load balancer if they were stored.
 var dryRunChanges = []*Change{

@@ -82,13 +82,13 @@ var (
 	updateChecks = rulebook.List(registry,
 		clusterIPsImmutable, secondaryClusterIPGoesWithPolicy, primaryFamilyImmutable, secondaryFamilyGoesWithPolicy,
 		balancerClassImmutable, healthCheckPortImmutable)
-	serviceChecks = rulebook.List(registry,
+	serviceChecks = rulebook.List(registry, append([]rule.Rule[checking]{
 		topologyAnnotationsAgree, portsNeeded, headlessType, aliasHasNoClusterIPs, aliasHasNoFamilies, externalNameNeeded,
 		externalNameSyntax, eachPortValid, selectorSyntax, affinityKnown, affinityTimeoutInLimits, affinityNoneHasNoConfig,
 		clusterIPFieldsValid, externalIPsValid, typeKnown, nodePortsByType, nodePortsDistinct, portsDistinct, sourceRangesByType,
 		sourceRangesSyntax, balancerNodePortsByType, balancerNodePortsSet, balancerClassByType, balancerClassSyntax,
-		externalPolicyForExternalTraffic, externalPolicyKnown, healthCheckPortByType, healthCheckPortValid, internalPolicySet,
-		internalPolicyKnown, distributionKnown)
+		externalPolicyForExternalTraffic, externalPolicyKnown, healthCheckPortByType, healthCheckPortValid,
+	}, trafficFieldChecks...)...)
 	// releasedOnDelete lists the rules that release the allocations of a deleted Service.
 	releasedOnDelete = rulebook.List(registry, deletedAddressesFreed, deletedNodePortsFreed, deletedHealthCheckPortFreed)
 )

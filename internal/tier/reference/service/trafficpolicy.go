@@ -105,6 +105,9 @@ func unknownInternalPolicy(svc *corev1.Service) field.ErrorList {
 	return field.ErrorList{field.NotSupported(internalTrafficPolicyPath, *svc.Spec.InternalTrafficPolicy, internalTrafficPolicies)}
 }
 
+// trafficFieldChecks validate the fields that only choose among endpoints. They are the last of serviceChecks.
+var trafficFieldChecks = []rule.Rule[checking]{internalPolicySet, internalPolicyKnown, distributionKnown}
+
 // Rules for trafficDistribution.
 var (
 	// The preferences that may be set (KEP-4444; KEP-3015 for the second and third).
