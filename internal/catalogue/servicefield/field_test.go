@@ -11,7 +11,7 @@ import (
 
 // A row whose Path and Get disagree would give one field the feature or the default of another.
 func TestGetReadsTheFieldAtPath(t *testing.T) {
-	inList := strings.NewReplacer("/ports/", "/ports/0/", "/ingress/", "/ingress/0/")
+	inList := strings.NewReplacer("ports/", "ports/0/", "ingress/", "ingress/0/")
 	for _, f := range All {
 		pointer := inList.Replace("/" + strings.ReplaceAll(f.Path, ".", "/"))
 		reads := func(v any) bool {
@@ -46,6 +46,7 @@ func TestFeaturesOfBodies(t *testing.T) {
 		`{"spec":`:                            nil,
 		`{"spec" : {"clusterIP"  :  "None"}}`: {spec.FeatureHeadlessService},
 		`spec: {clusterIP: "None"}`:           {spec.FeatureHeadlessService},
+		`{"status":{"loadBalancer":{"ingress":[{"ports":[{"protocol":"SCTP"}]}]}}}`:    {spec.FeatureSCTP},
 		`{"spec":{"ports":"many","type":"ExternalName"}}`:                              {spec.FeatureExternalName},
 		`{"metadata":{"labels":{"tier":"LoadBalancer"}},"spec":{"type":"ClusterIP"}}`:  nil,
 		`[{"op":"add","path":"/spec/clusterIP","value":"None"}]`:                       {spec.FeatureHeadlessService},

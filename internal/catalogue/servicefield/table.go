@@ -123,6 +123,10 @@ var All = []Field{{
 	Get:     ipModes,
 	Default: "VIP",
 	Setting: Setting{Name: "ipMode", Values: []string{"VIP", "Proxy"}},
+}, {
+	Path:           "status.loadBalancer.ingress.ports.protocol",
+	Get:            ingressProtocols,
+	FeatureByValue: map[string]string{"SCTP": spec.FeatureSCTP},
 }}
 
 func affinityTimeout(s *corev1.Service) []string {
@@ -134,4 +138,10 @@ func affinityTimeout(s *corev1.Service) []string {
 
 func ipModes(s *corev1.Service) []string {
 	return each(s.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) []string { return optional(in.IPMode) })
+}
+
+func ingressProtocols(s *corev1.Service) []string {
+	return each(s.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) []string {
+		return each(in.Ports, func(p corev1.PortStatus) []string { return value(p.Protocol) })
+	})
 }
