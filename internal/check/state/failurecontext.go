@@ -38,16 +38,16 @@ func (r *running) describeFailure(f *result.Failure, h history.History) {
 	}
 }
 
-// addFailureContext gives each failure its settings, facts, context, time and, in a traffic check, its transcript.
+// addFailureContext gives each failure its facts, context, time and, in a traffic check, its transcript.
 func (r *running) addFailureContext(failures []result.Outcome) {
 	var h history.History
 	if r.session != nil {
 		h = r.session.Log.History()
 	}
-	settings, many := recap.UsedSettings(h, r.declared.Suite == "allocation")
+	isSample := recap.IsSample(h, r.declared.Suite == "allocation")
 	for i := range failures {
 		o := &failures[i]
-		o.Settings, o.Varies = settings, r.session != nil && (many || r.declared.Traffic || r.session.Drew.Load())
+		o.Varies = r.session != nil && (isSample || r.declared.Traffic || r.session.Drew.Load())
 		o.Observations = limitCases(o.Observations)
 		r.addCheckFacts(o)
 		if k := slices.IndexFunc(r.failures, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {

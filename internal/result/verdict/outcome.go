@@ -49,7 +49,7 @@ type Outcome struct {
 	Incidental bool `json:"incidental,omitempty"`
 	// SetUp marks a failure during the check's setup, before the change that the check is meant to test.
 	SetUp bool `json:"setUp,omitempty"`
-	// Settings are the fields that the check had set when it failed, such as "internalTrafficPolicy=Local". They are sorted.
+	// Settings are the fields that the check had set when it failed. Only reports of earlier releases have them.
 	Settings []string `json:"settings,omitempty"`
 	// Varies marks a failure whose numbers differ between runs, because the check samples, races or draws at random.
 	Varies bool `json:"varies,omitempty"`

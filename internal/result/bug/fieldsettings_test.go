@@ -1,7 +1,6 @@
 package bug
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/service-conformance/conformance/internal/catalogue/servicefield"
@@ -26,20 +25,5 @@ func TestSettingsOfAService(t *testing.T) {
 		if got := SettingsOf(servicefield.Decode([]byte(body))[0]); got != Settings(want) {
 			t.Errorf("%s has the settings %q, want %q", body, got, want)
 		}
-	}
-}
-
-func TestUsedSettings(t *testing.T) {
-	var s Settings
-	for _, body := range []string{
-		`{"spec":{"type":"LoadBalancer","ports":[{"port":80},{"port":80,"protocol":"UDP"}]}}`,
-		`[{"op":"add","path":"/spec/externalIPs","value":["192.0.2.1"]}]`,
-		`{"endpoints":[{"conditions":{}},{"conditions":{"ready":false},"hints":{}}]}`,
-	} {
-		s.AddWrite([]byte(body))
-	}
-	want := []string{"externalIPs", "hints", "protocol=UDP", "type=LoadBalancer", "type=NodePort", "unreadyEndpoints=some"}
-	if got := s.Used(); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }
