@@ -79,9 +79,6 @@ func (n *Network) notePathWorks(c *Case, works bool) {
 	p := n.pathOf(c)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.pathWorks == nil {
-		n.pathWorks = map[trafficPath]bool{}
-	}
 	n.pathWorks[p] = works
 }
 

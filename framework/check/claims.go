@@ -93,9 +93,6 @@ func (n *Network) withoutUnclaimedFeatures(svc *corev1.Service) *corev1.Service 
 func (n *Network) noteFeatureAddresses(feature string, addresses ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.featureByAddress == nil {
-		n.featureByAddress = map[netip.Addr]string{}
-	}
 	for _, text := range addresses {
 		if a, err := netip.ParseAddr(text); err == nil {
 			n.featureByAddress[a] = feature

@@ -65,8 +65,8 @@ func (h *timeoutServer) RoundTrip(q *http.Request) (*http.Response, error) {
 func networkWithServer(server http.RoundTripper) *Network {
 	w := &workspace.Workspace{HTTP: &http.Client{Transport: server}, Config: &rest.Config{Host: "http://server"}}
 	w.Borrow("ns")
-	cp := &ControlPlane{workspace: w, log: &history.Log{}, session: &state.Session{}}
-	return &Network{ControlPlane: cp, usedClusterIPs: map[string]bool{}}
+	cp := &ControlPlane{workspace: w, declared: &Declaration{}, log: &history.Log{}, session: &state.Session{}}
+	return newNetwork(cp, fixedResultDataPlane{})
 }
 
 // Setup requests must succeed against an API server that carries them out and then reports a timeout.

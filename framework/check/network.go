@@ -58,6 +58,8 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane) *Network {
 	n := &Network{
 		ControlPlane: cp, plane: plane, ownNodes: cp.declared.OwnNodes(), virtual: cp.description.Simulated(), timeoutFactor: max(1, cp.description.Patience),
 		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), usedClusterIPs: map[string]bool{}, controlTargetPods: map[string]candidate.Pod{},
+		featureByAddress: map[netip.Addr]string{}, hasClusterPolicy: map[int32]bool{},
+		pathWorks: map[trafficPath]bool{}, proxyStartups: map[string]proxyStartup{},
 	}
 	n.topology.Plane = plane
 	n.controls = control.New(controlNetwork{n}, &n.topology, &cp.description)

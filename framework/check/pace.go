@@ -158,9 +158,6 @@ func (r startupRecorder) Interfere(ctx context.Context, node string, what candid
 func (n *Network) noteProxyStarted(node string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.proxyStartups == nil {
-		n.proxyStartups = map[string]proxyStartup{}
-	}
 	n.proxyStartups[node] = proxyStartup{deadline: time.Now().Add(n.Patiently(maxStartupTime)), servedPaths: map[trafficPath]bool{}}
 }
 

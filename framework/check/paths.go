@@ -122,9 +122,6 @@ func (n *Network) needTwoNodesIfLocal(svc *corev1.Service) {
 
 // noteTrafficPolicy remembers which node ports of a Service have externalTrafficPolicy Cluster. The caller holds n.mu.
 func (n *Network) noteTrafficPolicy(svc *corev1.Service) {
-	if n.hasClusterPolicy == nil {
-		n.hasClusterPolicy = map[int32]bool{}
-	}
 	for _, p := range svc.Spec.Ports {
 		n.hasClusterPolicy[p.NodePort] = svc.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal
 	}
@@ -242,7 +239,7 @@ func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod can
 	case o.Local.IsValid():
 		return o.Local
 	case node != "" && node != pod.Node: // an older test client reports no local address; ask a pod on its node, which sees no tunnel NAT
-		return n.SourceIP(ctx, client, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: node, AnyName: true}), family)
+		return n.SourceIP(ctx, client, controlNetwork{n}.StartPod(ctx, node, true), family)
 	}
 	return o.Source.Addr().Unmap()
 }

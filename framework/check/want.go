@@ -169,7 +169,8 @@ func NotBy(pods ...candidate.Pod) Want {
 
 // SeenFrom expects every request to be answered by a backend that saw one of the addresses as its source IP.
 func SeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: "the backend sees source IP " + joinAddresses(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
+	listed := strings.Join(addressTexts(addresses), " or ")
+	return Want{Text: "the backend sees source IP " + listed, AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
@@ -178,10 +179,7 @@ func SeenFrom(addresses ...netip.Addr) Want {
 
 // NotSeenFrom expects every request to be answered by a backend that saw none of the addresses as its source IP.
 func NotSeenFrom(addresses ...netip.Addr) Want {
-	var texts []string
-	for _, a := range addresses {
-		texts = append(texts, a.String())
-	}
+	texts := addressTexts(addresses)
 	listed := strings.Join(texts, ", ")
 	if len(texts) > 2 {
 		listed = fmt.Sprintf("%s, %s and %d more", texts[0], texts[1], len(texts)-2)
@@ -273,10 +271,6 @@ func joinPodNames(pods []candidate.Pod) string {
 		ns = append(ns, p.Name)
 	}
 	return strings.Join(ns, ", ")
-}
-
-func joinAddresses(addresses []netip.Addr) string {
-	return strings.Join(addressTexts(addresses), " or ")
 }
 
 func addressTexts(addresses []netip.Addr) (texts []string) {

@@ -183,31 +183,19 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 
 // await reports whether the backend answers some probe within the time limit.
 func (p *featureProbe) await(ctx context.Context, limit time.Duration, probes ...candidate.Probe) (bool, error) {
-	clock := &dataPlaneClock{sleep: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
+	var failure error
+	clock := &wait.Virtual{Advance: func(d time.Duration) { failure = errors.Join(failure, p.plane.Pass(ctx, d)) }} // counts only the pauses
 	w := wait.Wait{Limit: limit * time.Duration(max(1, p.description.Patience)), Interval: time.Second / 4}
 	result := w.Until(clock, func(bool) (met bool) {
 		outcomes, err := p.plane.Send(ctx, probes)
-		clock.err = errors.Join(clock.err, err)
+		failure = errors.Join(failure, err)
 		for _, o := range outcomes {
 			met = met || o[0].Pod == p.backend.PodName
 			if o[0].Result == candidate.Broken {
-				clock.err = fmt.Errorf("send a probe: %s", o[0].Error)
+				failure = fmt.Errorf("send a probe: %s", o[0].Error)
 			}
 		}
-		return met || clock.err != nil
+		return met || failure != nil
 	})
-	return result.Met && clock.err == nil, clock.err
-}
-
-// dataPlaneClock is a wait.Clock that sleeps on the data plane's clock. Its elapsed time is the sum of those sleeps.
-type dataPlaneClock struct {
-	sleep   func(time.Duration) error
-	elapsed time.Duration
-	err     error
-}
-
-func (c *dataPlaneClock) Elapsed() time.Duration { return c.elapsed }
-
-func (c *dataPlaneClock) Sleep(d time.Duration) {
-	c.elapsed, c.err = c.elapsed+d, errors.Join(c.err, c.sleep(d))
+	return result.Met && failure == nil, failure
 }
