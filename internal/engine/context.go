@@ -135,7 +135,8 @@ func (tb *testbed) describeScenario(p *scenario.Applier, s scenario.Scenario) *v
 // rehearsedWrite returns an accepted request that stores or removes a Service or an EndpointSlice.
 func rehearsedWrite(object metav1.Object, removed bool) *history.Request {
 	resource := strings.ToLower(reflect.TypeOf(object).Elem().Name()) + "s"
-	r := &history.Request{Method: http.MethodDelete, Target: path.Join("/api/v1/namespaces", object.GetNamespace(), resource, object.GetName()), Code: http.StatusOK}
+	target := path.Join("/api/v1/namespaces", object.GetNamespace(), resource, object.GetName())
+	r := &history.Request{Method: http.MethodDelete, Target: target, Code: http.StatusOK}
 	if !removed {
 		r.Method = http.MethodPut
 		r.Response, _ = json.Marshal(object) // API objects always encode

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Model computes the Cluster of a growing history, and follows each event only once. The zero value is ready, and safe for concurrent use.
@@ -40,7 +41,7 @@ func (m *Model) At(h history.History, f func(*Cluster)) {
 		case history.Pod:
 			m.cluster.followPod(what.Action, what.Pod)
 		case *history.Request:
-			if h.Traffic && what.Accepted() && (what.Writes() || what.Method == http.MethodGet && strings.Contains(what.Target, "/services/")) {
+			if h.Traffic {
 				m.cluster.follow(what)
 			}
 		}
@@ -56,12 +57,23 @@ func (m *Model) Reset() {
 	m.cluster, m.followed = nil, 0
 }
 
-// Cluster has the Services and endpoints of a check, so that Route can find the ones that a probe targets.
+// Cluster has the Services and endpoints of a check, for the text of a failure and the facts of each probe.
 type Cluster struct {
 	services              map[types.NamespacedName]*trackedService
 	owners                map[serviceAddress]addressOwner
 	serviceByEndpointList map[string]*trackedService
 	pods                  map[candidate.PodName]*endpoint
+	// startedPods includes the removed ones, oldest first.
+	startedPods []*endpoint
+	// objects are the Services, EndpointSlices and Endpoints that the check wrote, in the order of their last write.
+	objects []*object
+}
+
+// object is the last known version of an object, in JSON.
+type object struct {
+	kind, namespace, name string
+	data                  []byte
+	deleted               bool
 }
 
 // serviceAddress is an address of a Service. For a node port, ip is empty. For a cluster IP, port and protocol are zero.
@@ -88,10 +100,15 @@ type trackedService struct {
 type endpoint struct {
 	candidate.Pod
 	terminating, hasHints bool
+	// state is how the check ended the pod, in words.
+	state string
 }
 
 func newCluster() *Cluster {
-	return &Cluster{map[types.NamespacedName]*trackedService{}, map[serviceAddress]addressOwner{}, map[string]*trackedService{}, map[candidate.PodName]*endpoint{}}
+	return &Cluster{
+		services: map[types.NamespacedName]*trackedService{}, owners: map[serviceAddress]addressOwner{},
+		serviceByEndpointList: map[string]*trackedService{}, pods: map[candidate.PodName]*endpoint{},
+	}
 }
 
 func (c *Cluster) serviceNamed(namespace, name string) *trackedService {
@@ -102,8 +119,12 @@ func (c *Cluster) serviceNamed(namespace, name string) *trackedService {
 	return c.services[key]
 }
 
-// follow records an accepted write, or a read of a Service.
-func (c *Cluster) follow(r *history.Request) {
+// follow records an accepted write, or a read of a Service, which shows what other clients have written. If r writes one of
+// c.objects, it returns the versions before and after.
+func (c *Cluster) follow(r *history.Request) (before, after *object) {
+	if !r.Accepted() || !r.Writes() && (r.Method != http.MethodGet || !strings.Contains(r.Target, "/services/")) {
+		return nil, nil
+	}
 	r.Decode()
 	kind, namespace, name := objectOf(r)
 	var stored struct {
@@ -112,7 +133,10 @@ func (c *Cluster) follow(r *history.Request) {
 		Subsets           []corev1.EndpointSubset
 	}
 	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
-	gone := isGone(r, &stored.ObjectMeta)
+	gone := (r.Method == http.MethodDelete || stored.DeletionTimestamp != nil) && len(stored.Finalizers) == 0
+	if (kind == "Service" || kind == "EndpointSlice" || kind == "Endpoints") && (r.Writes() || stored.Name == name) {
+		before, after = c.storeObject(&object{kind, namespace, name, r.Response, gone}, r.Writes())
+	}
 	switch kind {
 	case "Service":
 		var now corev1.Service
@@ -141,6 +165,24 @@ func (c *Cluster) follow(r *history.Request) {
 			c.serviceByEndpointList[key].endpointLists[key] = parseEndpoints(stored.Endpoints, stored.Subsets)
 		}
 	}
+	return before, after
+}
+
+func (c *Cluster) storeObject(now *object, written bool) (before, after *object) {
+	before = &object{deleted: true}
+	i := slices.IndexFunc(c.objects, func(o *object) bool { return o.kind == now.kind && o.namespace == now.namespace && o.name == now.name })
+	if i >= 0 {
+		before = c.objects[i]
+	}
+	if !written {
+		before.data = now.data
+		return nil, nil
+	}
+	if now.deleted {
+		now.data = before.data
+	}
+	c.objects = append(slices.DeleteFunc(c.objects, func(o *object) bool { return o == before }), now)
+	return before, now
 }
 
 func (c *Cluster) storeService(s *trackedService, now *corev1.Service) {
@@ -169,10 +211,20 @@ func (c *Cluster) setOwner(a serviceAddress, s *trackedService, kind string) {
 	c.owners[a] = addressOwner{s, kind, o.previous}
 }
 
+// ownerOf returns the Service that has, or last had, an address. toKind is the kind of its verdict.Place.
+func (c *Cluster) ownerOf(to netip.AddrPort, protocol corev1.Protocol, toKind string) addressOwner {
+	ip, port := to.Addr().String(), int32(to.Port())
+	o := cmp.Or(c.owners[serviceAddress{ip, port, protocol}], c.owners[serviceAddress{ip: ip}])
+	if toKind == verdict.ToNodePort || toKind == verdict.ToNode {
+		o = cmp.Or(o, c.owners[serviceAddress{"", port, protocol}])
+	}
+	return o
+}
+
 func parseEndpoints(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointSubset) (all []endpoint) {
 	add := func(ip string, node *string, unready, terminating, hasHints bool) {
 		if a, err := netip.ParseAddr(ip); err == nil {
-			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hasHints})
+			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hasHints, ""})
 		}
 	}
 	for _, e := range endpoints {
@@ -190,21 +242,28 @@ func parseEndpoints(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointS
 	return all
 }
 
-// followPod records what the check did to a pod.
-func (c *Cluster) followPod(action transcript.Action, pod candidate.Pod) {
-	p := cmp.Or(c.pods[pod.PodName], &endpoint{Pod: pod})
-	c.pods[pod.PodName] = p
+// followPod records what the check did to a pod, and returns its state.
+func (c *Cluster) followPod(action transcript.Action, pod candidate.Pod) *endpoint {
+	p := c.pods[pod.PodName]
+	if p == nil {
+		p = &endpoint{Pod: pod}
+		c.pods[pod.PodName], c.startedPods = p, append(c.startedPods, p)
+	}
 	switch action {
 	case transcript.Start:
 		*p = endpoint{Pod: pod}
 	case transcript.Ready, transcript.Unready:
 		p.Unready = action == transcript.Unready
 	case transcript.Terminate:
-		p.terminating = true
+		p.terminating, p.state = true, "terminating"
+	case transcript.Kill:
+		p.state = "dead without the API server knowing"
 	case transcript.Remove:
+		p.state = "deleted"
 		delete(c.pods, pod.PodName)
 	}
 	c.recordPodChange(p)
+	return p
 }
 
 // recordPodChange notes that the endpoints of each Service that selects pod p have changed.

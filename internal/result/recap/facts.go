@@ -65,11 +65,7 @@ type Route struct {
 // Route finds the Service that probe p targets, and returns the route from the client to that Service's endpoints.
 func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	r := &Route{Facts: bug.Facts{From: from.Kind, To: verdict.Destinations[to.Kind]}, cluster: c, node: cmp.Or(to.Node, from.Node)}
-	ip, port := p.To.Addr().String(), int32(p.To.Port())
-	o := cmp.Or(c.owners[serviceAddress{ip, port, p.Protocol}], c.owners[serviceAddress{ip: ip}])
-	if to.Kind == verdict.ToNodePort || to.Kind == verdict.ToNode {
-		o = cmp.Or(o, c.owners[serviceAddress{"", port, p.Protocol}])
-	}
+	o := c.ownerOf(p.To, p.Protocol, to.Kind)
 	if o.trackedService != nil {
 		r.To, r.When = o.addressKind, o.settings()
 	}

@@ -24,7 +24,7 @@ func TestACaseHasTheFactsOfItsOwnService(t *testing.T) {
 		})
 	}
 	for i, setting := range []string{`"internalTrafficPolicy":"Local"`, `"sessionAffinity":"ClientIP"`} {
-		c.follow(&history.Request{Method: http.MethodPost, Target: "/api/v1/namespaces/ns/services", Response: fmt.Appendf(nil,
+		c.follow(&history.Request{Code: 200, Method: http.MethodPost, Target: "/api/v1/namespaces/ns/services", Response: fmt.Appendf(nil,
 			`{"metadata":{"namespace":"ns","name":"s%d"},"spec":{"clusterIPs":["10.96.0.%[1]d"],"selector":{"app":"true"},%s}}`, i, setting)})
 	}
 	by := func(pod string, port int) candidate.Outcome {
@@ -58,7 +58,7 @@ func TestAnAddressThatStaysWithItsPreviousServiceIsOneBug(t *testing.T) {
 		by[app] = candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName}
 	}
 	store := func(app, ip string) {
-		c.follow(&history.Request{Method: http.MethodPut, Target: "/api/v1/namespaces/ns/services/" + app, Response: fmt.Appendf(nil,
+		c.follow(&history.Request{Code: 200, Method: http.MethodPut, Target: "/api/v1/namespaces/ns/services/" + app, Response: fmt.Appendf(nil,
 			`{"metadata":{"namespace":"ns","name":%q},"spec":{"externalIPs":[%q],"ports":[{"port":80}],"selector":{"app":%[1]q}}}`, app, ip)})
 	}
 	facts := func(app string) bug.Facts {
@@ -76,7 +76,7 @@ func TestAnAddressThatStaysWithItsPreviousServiceIsOneBug(t *testing.T) {
 	if f := facts("foreign"); f.Observed != bug.NonEndpoint || entry.Covers(entry.Requirement, f) {
 		t.Errorf("an answer from a third Service: %+v", f)
 	}
-	c.follow(&history.Request{Method: http.MethodDelete, Target: "/api/v1/namespaces/ns/services/old"})
+	c.follow(&history.Request{Code: 200, Method: http.MethodDelete, Target: "/api/v1/namespaces/ns/services/old"})
 	if f := facts("old"); f.Observed != bug.NonEndpoint {
 		t.Errorf("an answer from a deleted Service: %+v", f)
 	}

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -15,8 +14,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -41,9 +38,9 @@ const trafficPassed = "traffic was as expected"
 // Traffic returns the Services, backends and last steps of a traffic check. It prefers the named Services and those of the failed
 // cases, and sets the Service's name in the Destination of each case.
 func Traffic(h history.History, cases []verdict.Case, services ...string) *verdict.Context {
-	var l summary
+	l := summary{Cluster: newCluster()}
 	for _, e := range h.Steps() {
-		l.follow(e)
+		l.add(e)
 	}
 	for i := range cases {
 		l.resolve(&cases[i].Destination)
@@ -57,29 +54,16 @@ func Traffic(h history.History, cases []verdict.Case, services ...string) *verdi
 
 var namePattern = regexp.MustCompile(`[-\pL\d]+`)
 
-// summary has the objects, Pods and steps that the history of a traffic check ends with.
+// summary has the cluster and the steps that the history of a traffic check ends with.
 type summary struct {
-	nodes           []candidate.Node
-	objects         []*loggedObject // in the order of their last change
-	serviceVersions []corev1.Service
-	pods            []*pod
-	steps           []string
+	*Cluster
+	nodes []candidate.Node
+	steps []string
 	// isSetUpDone is set once the check has done more than create its initial objects.
 	isSetUpDone bool
 }
 
-type loggedObject struct {
-	kind, namespace, name string
-	data                  []byte
-	deleted               bool
-}
-
-type pod struct {
-	candidate.Pod
-	state []string
-}
-
-func (l *summary) follow(e *history.Event) {
+func (l *summary) add(e *history.Event) {
 	switch what := e.What.(type) {
 	case history.Pod:
 		l.changedPod(&what)
@@ -96,10 +80,10 @@ func (l *summary) follow(e *history.Event) {
 			l.did(trafficPassed)
 		}
 	case *history.Request:
-		if what.Accepted() && what.Writes() && !what.CreatesNamespace() {
-			l.wrote(what)
-		} else if what.Method == http.MethodGet && what.Code == http.StatusOK && !what.Watches() {
-			l.read(what)
+		if before, after := l.follow(what); after != nil {
+			l.changedObject(before, after)
+		} else if what.Accepted() && what.Writes() && !what.CreatesNamespace() {
+			l.did(describe(what, nil))
 		}
 	}
 }
@@ -119,87 +103,32 @@ func (l *summary) addStepAfterSetUp(step string) {
 	}
 }
 
-var stateAfter = map[transcript.Action]string{
-	transcript.Terminate: "terminating", transcript.Kill: "dead without the API server knowing", transcript.Remove: "deleted",
-}
-
 func (l *summary) changedPod(change *history.Pod) {
-	name, known := change.Name, l.pod(change.Name)
-	p := cmp.Or(known, &pod{Pod: change.Pod})
-	switch change.Action {
-	case transcript.Start:
-		if name == "" || known != nil {
-			return
+	known := l.pods[change.PodName] != nil
+	switch p := l.followPod(change.Action, change.Pod); {
+	case change.Action == transcript.Start:
+		if !known && len(p.Labels) > 0 {
+			l.addStepAfterSetUp(fmt.Sprintf("started pod %s on %s", p.Name, p.Node))
 		}
-		l.pods = append(l.pods, p)
-		if len(p.Labels) > 0 {
-			l.addStepAfterSetUp(fmt.Sprintf("started pod %s on %s", name, p.Node))
-		}
-	case transcript.Ready:
-		p.Unready = false
-		l.did("pod " + name + " became ready")
-	case transcript.Unready:
-		p.Unready = true
-		l.did("pod " + name + " stopped being ready")
+	case change.Action == transcript.Ready:
+		l.did("pod " + p.Name + " became ready")
+	case change.Action == transcript.Unready:
+		l.did("pod " + p.Name + " stopped being ready")
+	case p.HostNetwork && len(p.Ports) > 0: // no Service need list it, so nothing else says what it was
+		l.did(fmt.Sprintf("pod %s, which listened on port %d of %s, is %s", p.Name, p.Ports[0].Number, p.Node, p.state))
 	default:
-		p.state = []string{stateAfter[change.Action]}
-		if p.HostNetwork && len(p.Ports) > 0 { // no Service need list it, so nothing else says what it was
-			name += fmt.Sprintf(", which listened on port %d of %s,", p.Ports[0].Number, p.Node)
-		}
-		l.did("pod " + name + " is " + p.state[0])
+		l.did("pod " + p.Name + " is " + p.state)
 	}
 }
 
-func (l *summary) pod(name string) *pod {
-	if i := slices.IndexFunc(l.pods, func(p *pod) bool { return p.Name == name }); i >= 0 {
-		return l.pods[i]
-	}
-	return nil
-}
-
-// wrote records a write that the server has accepted.
-func (l *summary) wrote(r *history.Request) {
-	kind, namespace, name := objectOf(r)
-	var stored metav1.PartialObjectMetadata
-	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
-	if kind == "Service" || kind == "EndpointSlice" || kind == "Endpoints" {
-		l.stored(kind, namespace, name, r.Response, isGone(r, &stored.ObjectMeta))
-		return
-	}
-	if p := l.pod(name); p != nil && kind == "Pod" && stored.Name != "" {
-		p.Labels = stored.Labels
-	}
-	l.did(describe(r, nil))
-}
-
-// read records the response to a GET of a Service, which shows what other clients have written, such as the status.
-func (l *summary) read(r *history.Request) {
-	kind, namespace, name := objectOf(r)
-	var svc corev1.Service
-	for _, o := range l.objects {
-		if kind == "Service" && o.kind == kind && o.namespace == namespace && o.name == name && json.Unmarshal(r.Response, &svc) == nil && svc.Name == name {
-			o.data, l.serviceVersions = r.Response, append(l.serviceVersions, svc)
-		}
-	}
-}
-
-// stored records the state of an object after a write.
-func (l *summary) stored(kind, namespace, name string, data []byte, deleted bool) {
-	now, old := &loggedObject{kind, namespace, name, data, deleted}, &loggedObject{deleted: true}
-	if i := slices.IndexFunc(l.objects, func(o *loggedObject) bool { return o.kind == kind && o.namespace == namespace && o.name == name }); i >= 0 {
-		old = l.objects[i]
-		l.objects = slices.Delete(l.objects, i, i+1)
-	}
-	l.objects = append(l.objects, now)
-	switch what := kind + " " + name; {
-	case deleted:
-		now.data = old.data
+func (l *summary) changedObject(before, after *object) {
+	switch what := after.kind + " " + after.name; {
+	case after.deleted:
 		l.did("deleted " + what)
-		return
-	case old.deleted:
+	case before.deleted:
 		l.addStepAfterSetUp("created " + what)
 	default:
-		changes := l.settingsOf(now).changesSince(l.settingsOf(old))
+		changes := l.settingsOf(after).changesSince(l.settingsOf(before))
 		step := "updated " + what + joinWithPrefix(" to ", changes)
 		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // a create cannot set the status, so this update may be part of the setup
 			l.addStepAfterSetUp(step)
@@ -207,14 +136,10 @@ func (l *summary) stored(kind, namespace, name string, data []byte, deleted bool
 			l.did(step)
 		}
 	}
-	var svc corev1.Service
-	if kind == "Service" && json.Unmarshal(data, &svc) == nil {
-		l.serviceVersions = append(l.serviceVersions, svc)
-	}
 }
 
 // settingsOf returns the settings of an object, with each endpoint named after its Pod.
-func (l *summary) settingsOf(o *loggedObject) settings {
+func (l *summary) settingsOf(o *object) settings {
 	s := settingsOf(o.data)
 	if s == nil {
 		return settings{}
@@ -234,7 +159,7 @@ func (l *summary) settingsOf(o *loggedObject) settings {
 }
 
 // backendsListedIn returns the endpoints of an EndpointSlice or an Endpoints object.
-func (l *summary) backendsListedIn(o *loggedObject) (backends []verdict.Backend, ok bool) {
+func (l *summary) backendsListedIn(o *object) (backends []verdict.Backend, ok bool) {
 	var listing struct {
 		Endpoints []json.RawMessage
 		Subsets   []struct{ Addresses, NotReadyAddresses []struct{ IP string } }
@@ -281,7 +206,7 @@ func (l *summary) backendsListedIn(o *loggedObject) (backends []verdict.Backend,
 
 func (l *summary) backendAt(address string) verdict.Backend {
 	a, _ := netip.ParseAddr(address) // an invalid address matches no Pod
-	for _, p := range slices.Backward(l.pods) {
+	for _, p := range slices.Backward(l.startedPods) {
 		if slices.Contains(p.Addresses, a) {
 			return p.backend()
 		}
@@ -289,7 +214,7 @@ func (l *summary) backendAt(address string) verdict.Backend {
 	return verdict.Backend{Name: address}
 }
 
-func (p *pod) backend() verdict.Backend {
+func (p *endpoint) backend() verdict.Backend {
 	b := verdict.Backend{Name: p.Name, Node: p.Node}
 	switch {
 	case p.Outside:
@@ -302,32 +227,20 @@ func (p *pod) backend() verdict.Backend {
 	return b
 }
 
-// resolve sets to.Name and to.Kind from the Service that has, or last had, the address to.Address.
+// resolve sets to.Name and to.Kind from the Service that has, or last had, the address to.Address, if only for another protocol.
 func (l *summary) resolve(to *verdict.Place) {
 	at, err := netip.ParseAddrPort(to.Address)
 	if err != nil || to.Name != "" {
 		return
 	}
-	ip, port := at.Addr().String(), int32(at.Port())
-	for _, svc := range slices.Backward(l.serviceVersions) {
-		hasPort := slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port })
-		onNode := to.Kind == verdict.ToNodePort || to.Kind == verdict.ToNode
-		switch {
-		case onNode && port != 0 && svc.Spec.HealthCheckNodePort == port:
-			to.Kind = verdict.ToHealthCheck
-		case onNode && slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == port }):
-			to.Kind = verdict.ToNodePort
-		case slices.Contains(svc.Spec.ClusterIPs, ip):
-			to.Kind = verdict.ToClusterIP
-		case hasPort && slices.Contains(svc.Spec.ExternalIPs, ip):
-			to.Kind = verdict.ToExternalIP
-		case hasPort && slices.ContainsFunc(svc.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) bool { return in.IP == ip }):
-			to.Kind = verdict.ToLoadBalancer
-		default:
-			continue
+	for _, protocol := range []corev1.Protocol{corev1.Protocol(to.Protocol), corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP} {
+		o := l.ownerOf(at, protocol, to.Kind)
+		for kind, name := range verdict.Destinations {
+			if name == o.addressKind {
+				to.Kind, to.Name = kind, o.Name
+				return
+			}
 		}
-		to.Name = svc.Name
-		return
 	}
 }
 
@@ -339,7 +252,7 @@ func (l *summary) context(names []string) *verdict.Context {
 	if slices.Equal(l.steps, []string{trafficPassed}) {
 		c.Steps = nil
 	}
-	var named, others []*loggedObject
+	var named, others []*object
 	for _, o := range slices.Backward(l.objects) {
 		if o.kind == "Service" && slices.Contains(names, o.name) {
 			named = append(named, o)
@@ -373,17 +286,17 @@ func contextWithLastSteps(steps []string) *verdict.Context {
 	return &verdict.Context{Steps: slices.Clone(steps[earlier:]), Earlier: earlier}
 }
 
-func (l *summary) describeService(o *loggedObject) verdict.Service {
+func (l *summary) describeService(o *object) verdict.Service {
 	s := verdict.Service{Name: o.name, Deleted: o.deleted, Settings: settingsOf(o.data).list(false)}
-	var svc corev1.Service
-	_ = json.Unmarshal(o.data, &svc) // on error, the selector is empty
 	if len(o.name) == validation.DNS1035LabelMaxLength {
 		s.Settings = append(s.Settings, fmt.Sprintf("name: %d characters", len(o.name)))
 	}
-	for _, p := range l.pods {
-		if len(svc.Spec.Selector) > 0 && p.Namespace == o.namespace && labels.SelectorFromSet(svc.Spec.Selector).Matches(labels.Set(p.Labels)) {
+	for _, p := range l.startedPods {
+		if l.serviceNamed(o.namespace, o.name).selects(p) {
 			b := p.backend()
-			b.Settings = append(b.Settings, p.state...)
+			if p.state != "" {
+				b.Settings = append(b.Settings, p.state)
+			}
 			if p.Unready {
 				b.Settings = append(b.Settings, "not ready")
 			}

@@ -18,7 +18,7 @@ import (
 const servicesPath = "/api/v1/namespaces/n/services"
 
 func serviceJSON(name, spec string) []byte {
-	return fmt.Appendf(nil, `{"kind":"Service","metadata":{"name":%q,"uid":"1"},"spec":{%s}}`, name, spec)
+	return fmt.Appendf(nil, `{"kind":"Service","metadata":{"namespace":"n","name":%q,"uid":"1"},"spec":{%s}}`, name, spec)
 }
 
 func TestTheContextOfTraffic(t *testing.T) {
@@ -36,7 +36,7 @@ func TestTheContextOfTraffic(t *testing.T) {
 		`{"metadata":{"name":"more","labels":{"kubernetes.io/service-name":"web"}},"addressType":"IPv4","endpoints":[{"addresses":["10.0.0.2"],"conditions":{"ready":true}}]}`)})
 	log.Add(history.Assertion{Held: true})
 	log.Add(&history.Request{Code: 200, Method: "PATCH", Target: servicesPath + "/web", Response: serviceJSON("web", fields+`"Local"`)})
-	log.Add(history.Pod{Action: transcript.Unready, Pod: candidate.Pod{PodName: candidate.PodName{Name: "pod-1"}}})
+	log.Add(history.Pod{Action: transcript.Unready, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "n", Name: "pod-1"}}})
 
 	cases := []verdict.Case{{Destination: verdict.Place{Kind: verdict.ToNode, Address: "172.30.0.2:30007"}}}
 	got := Traffic(log.History(), cases)

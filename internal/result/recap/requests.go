@@ -12,8 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -40,11 +38,6 @@ func objectOf(r *history.Request) (kind, namespace, name string) {
 		}
 	}
 	return cmp.Or(kindByResource[m[2]], m[2]), m[1], m[3]
-}
-
-// isGone reports whether a write has removed its object, which the server returned with the given metadata.
-func isGone(r *history.Request, stored *metav1.ObjectMeta) bool {
-	return (r.Method == http.MethodDelete || stored.DeletionTimestamp != nil) && len(stored.Finalizers) == 0
 }
 
 // allocatedValuePattern matches an address or a node port in JSON.
