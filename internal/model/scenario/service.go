@@ -297,6 +297,8 @@ func (p *Applier) addLoadBalancer(svc *corev1.Service, v *Service) {
 		svc.Status.LoadBalancer.Ingress = append(svc.Status.LoadBalancer.Ingress, corev1.LoadBalancerIngress{Hostname: "other-lb.example.com"})
 	}
 	if v.Managed && len(v.Ingress) > 0 {
-		svc.Status.Conditions = []metav1.Condition{{Type: "example.com/Provisioned", Status: metav1.ConditionTrue, Reason: "Provisioned", LastTransitionTime: metav1.Unix(1e9, 0)}}
+		svc.Status.Conditions = []metav1.Condition{{
+			Type: "example.com/Provisioned", Status: metav1.ConditionTrue, Reason: "Provisioned", LastTransitionTime: metav1.Unix(1e9, 0),
+		}}
 	}
 }
