@@ -44,6 +44,9 @@ func (p *plan) planAPIScript(ctx context.Context, message, version string) error
 		return true
 	}
 	p.steps = p.relevantSteps()
+	if err := p.repeatRejectedAllocation(ctx, version); err != nil {
+		return err
+	}
 	if !passes(p.steps, p.cidrs, verificationRunCount) {
 		return noScriptErrorf("a correct server does not always pass the same requests, because they depend on its random choices")
 	}

@@ -99,6 +99,16 @@ func TestScripts(t *testing.T) {
 			newTranscript("10.96.0.0/27", transcript.EmptyRanges, createStepsForAddresses(20, 21, 3, 22, 23)...), "expected an address in the upper band\nobserved 10.96.0.3",
 			[]string{"need_no_other_services", "for i in {1..5}; do", "expect_between .spec.clusterIP 10.96.0.17 10.96.0.30 || bug"}, nil,
 		},
+		"a failed dynamic allocation is tried again, in half of the range that is left": {
+			newTranscript("10.96.0.0/28", transcript.EmptyRanges, createStep("a", `"clusterIP":"10.96.0.7",`, "10.96.0.7"),
+				requestStep("POST", servicesPath, `{"metadata":{"name":"b"},"spec":{"ports":[{"port":80}]}}`, 500, `{"kind":"Status"}`)), "",
+			[]string{"for i in {1..5}; do", "    expect status is-not 500 || bug\n  done"}, nil,
+		},
+		"a list is tested for one entry, whatever its order and its other entries": {
+			newTranscript("10.96.0.0/16", "", createStep("here", "", "10.96.7.7"),
+				requestStep("GET", servicesPath, "", 200, `{"items":[{"metadata":{"name":"here"}},{"metadata":{"name":"there"}},{"metadata":{"name":"web"}}]}`)),
+			"observed there", []string{`expect '.items[*].metadata.name' does-not-match '(^| )there( |$)' || bug`}, []string{"web"},
+		},
 		"a pod sends to the cluster IP": {
 			trafficTranscript("", transcript.Probe{To: "10.96.7.7:80"}), "",
 			[]string{"need_nodes node1 node2\n", `start_pod web-1 "$node1"`, "client_in_pod client IPv4", `expect_outcomes 30 30 "TCP $ip1 80" any-of web-1:8080`}, []string{"10.96."},

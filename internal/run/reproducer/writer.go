@@ -174,7 +174,7 @@ func (w *scriptWriter) loopIteration(steps []*step, period, round, serial int) (
 		return template(number.ReplaceAllString(string(t), "${1}"+string(w.loopCounter.placeholder())+"${2}"))
 	}
 	for _, s := range steps[round*period : (round+1)*period] {
-		if s.Request == nil || len(s.expectedConditions) > 0 || len(w.variablesToCapture(s)) > 0 || len(w.valuesThatMustBeFree(s)) > 0 {
+		if s.Request == nil || len(w.variablesToCapture(s)) > 0 || len(w.valuesThatMustBeFree(s)) > 0 {
 			return nil
 		}
 		inLoop := *s
