@@ -67,7 +67,7 @@ func (v *failureView) text(p Palette, b displayLimits, further ...detail) string
 		add(detail{Label: "Source", Lines: []string{source}})
 	}
 	location := v.Check.Failure.Location
-	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "engine/") || strings.HasPrefix(location, "proxy/row") { // the assertion is in shared code, so point to the check instead
+	if sharedCodePattern.MatchString(location) { // point to the check instead
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
 	title := cmp.Or(idAndTitle(v.Check.Check), checkid.Title(v.Check.Check))
@@ -288,3 +288,6 @@ func idAndTitle(name string) string {
 	}
 	return ""
 }
+
+// sharedCodePattern matches the location of an assertion in code that many checks share.
+var sharedCodePattern = regexp.MustCompile(`^(check|state|invariant|control|engine)/|^proxy/row`)
