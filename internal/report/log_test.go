@@ -42,7 +42,8 @@ func TestReasonsAreCounted(t *testing.T) {
 		r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Unknown, Reason: "odd " + strings.Repeat("x", i+1)}})
 	}
 	root := spec.ID("proxy-root")
-	r.Checks = append(r.Checks, CheckVerdict{Result: result.Result{Verdict: result.Unknown, Requirements: []spec.ID{"a"}}, BlockedBy: map[spec.ID][]spec.ID{"a": {root}}})
+	explained := result.Result{Verdict: result.Unknown, Requirements: []spec.ID{"a"}}
+	r.Checks = append(r.Checks, CheckVerdict{Result: explained, BlockedBy: map[spec.ID][]spec.ID{"a": {root}}})
 	var text strings.Builder
 	r.WriteReasons(&text, Palette{})
 	got := text.String()

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file has all that is known of earlier formats of reports.
+// The files migrate*.go have all that is known of earlier formats of reports.
 
 // lastCatalogueOfEarlierRevisions is the last catalogue that was published with a revision below currentRevision.
 const lastCatalogueOfEarlierRevisions = 32
