@@ -26,6 +26,8 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 			on := c.VerdictOn(id)
 			if c.For(id).KnownDeviation != nil && (on == result.NonConformant || on == result.Unknown) || c.Excused[id].Requirement != "" {
 				on = verdict.Excused
+			} else if on == result.Unknown && len(c.BlockedBy[id]) > 0 { // in early revisions, a pass in another check outweighed this
+				on = result.NotJudged
 			}
 			results[id] = append(results[id], on)
 		}
