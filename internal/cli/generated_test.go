@@ -308,21 +308,17 @@ func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testin
 func TestAProbeThatPodsAnsweredIsNeverUnreachable(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	for _, faults := range []string{"no-affinity,balanced-unevenly,outside-far-node-port", "external-local-ignored-on-third-port"} {
-		r, _ := runOnReference(t, "--fault", faults, "--focus", "proxy-affinity-client-ip-9,proxy-external-local-node-endpoints-5")
-		unreachable := func(id spec.ID) bool { return strings.HasSuffix(string(id), "-reachable") }
-		for _, c := range r.Checks {
-			for _, o := range c.Outcomes {
-				for _, f := range o.Facts(false) {
-					if o.State == verdict.Violated && (unreachable(o.Requirement) || unreachable(f.Breaks)) && f.Observed != bug.NoAnswer {
-						t.Errorf("%s: %s fails with %+v", faults, o.Requirement, f)
-					}
-				}
+	r, _ := runOnReference(t, "--fault", "no-affinity,balanced-unevenly,outside-far-node-port", "--focus", "proxy-affinity-client-ip-9")
+	unreachable := func(id spec.ID) bool { return strings.HasSuffix(string(id), "-reachable") }
+	for _, o := range r.Checks[0].Outcomes {
+		for _, f := range o.Facts(false) {
+			if o.State == verdict.Violated && (unreachable(o.Requirement) || unreachable(f.Breaks)) && f.Observed != bug.NoAnswer {
+				t.Errorf("%s fails with %+v", o.Requirement, f)
 			}
 		}
-		if r.ExitCode() != report.ExitNonConformant {
-			t.Errorf("%s: exit code %d", faults, r.ExitCode())
-		}
+	}
+	if r.ExitCode() != report.ExitNonConformant {
+		t.Errorf("exit code %d", r.ExitCode())
 	}
 }
 

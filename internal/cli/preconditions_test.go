@@ -62,9 +62,11 @@ func TestACheckEndsAtABrokenPrecondition(t *testing.T) {
 	const writes = "alloc-unique-9"
 	for _, c := range effort.Cases([]struct{ fault, focus string }{
 		{"health-check-never", "api-health-check-node-port-in-use-1"},
+		{"type-no-node-ports", "api-type-nodeport-1"},
 		{"dry-run-stores-change", writes},
 		{"dry-run-stores-new", "api-warning-headless-ignored-1"},
 		{"dry-run-deletes", writes},
+		{"affinity-unsupported", "alloc-unique-6"},
 	}) {
 		r, _ := runOnReference(t, "--fault", c.fault, "--focus", c.focus)
 		breaks := fault.All()[slices.IndexFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == c.fault })].Breaks

@@ -69,6 +69,8 @@ func (t *experimentRun) requirementsForRejectedCreate(a check.Response) []spec.I
 	switch {
 	case citesField(a, "spec.externalIPs"):
 		return ids(spec.APIExternalIPsValues)
+	case t.manifest.Spec.SessionAffinity != "" && slices.Contains(a.Fields(), "spec.sessionAffinity"): // the option is its timeout
+		return ids(spec.APISessionAffinityValues)
 	case option >= 0:
 		return plan.Options[option].Needs
 	case c.Static && citesField(a, "spec.clusterIP"):

@@ -76,7 +76,11 @@ func (c *comparison) compareNodePort(old, sent, got int32) {
 	case !allocatesNodePorts(c.got):
 		c.expect(field, nil, got, "because allocateLoadBalancerNodePorts is false", spec.APILoadBalancerNodePortsDisabled)
 	case got == 0:
-		c.expect(field, anyNodePortText, got, "", c.withTypeChange(spec.APINodePortAssigned)...)
+		ofType := spec.APITypeNodePort
+		if c.got.Type == corev1.ServiceTypeLoadBalancer {
+			ofType = spec.APITypeLoadBalancer
+		}
+		c.expect(field, anyNodePortText, got, "", c.withTypeChange(spec.APINodePortAssigned, ofType)...)
 	case old != 0 && allocatesNodePorts(c.old) && !slices.ContainsFunc(c.sent.Ports, moved):
 		c.expect(field, old, got, reasonAsBefore, c.withTypeChange(spec.APINodePortKept)...)
 	}

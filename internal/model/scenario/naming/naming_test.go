@@ -92,7 +92,7 @@ func TestAnExternalIPIsUnreachableOnlyIfAnswersAreMissing(t *testing.T) {
 		"the same, only after a recreation":  {Failure{Broken: recreated, Reached: true, Evident: local, Reduction: Minimal}, recreated},
 		"one pod is never chosen":            {Failure{Broken: spec.ProxyEveryEndpointSelected, Reached: true, Reduction: Partial}, spec.ProxyEveryEndpointSelected},
 		"no answer after a recreation":       {Failure{Broken: recreated, Unanswered: true, Reduction: Minimal}, unreachable},
-		"no answer from a terminating pod":   {Failure{Broken: spec.ProxyTerminatingLocalUsed, Unanswered: true}, unreachable},
+		"no answer after a takeover":         {Failure{Broken: spec.ProxyServiceRemoved, Unanswered: true}, unreachable},
 		"only terminating pods don't answer": {Failure{Broken: spec.ProxyTerminatingLocalUsed, Unanswered: true, Reduction: Minimal}, spec.ProxyTerminatingLocalUsed},
 	} {
 		c.Scenario = scenario.Scenario{States: []scenario.State{state}}

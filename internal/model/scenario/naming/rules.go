@@ -72,7 +72,7 @@ func (e *failureEvidence) serviceCandidates() []requirementCandidate {
 	// fallback is true if the proxy wrongly used a terminating endpoint, as it would under a Local policy that must not apply to this path.
 	fallback := e.isMinimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
 	policy := e.isMinimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
-	endpointUnused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.violatesAny(spec.ProxyEveryEndpointSelected)
+	endpointUnused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable, spec.ProxyExternalIPReachable) || e.violatesAny(spec.ProxyEveryEndpointSelected)
 	general := e.violatesAny(oracle.Reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected)
 	return append([]requirementCandidate{
 		{fallback && v.InternalLocal && !v.ExternalLocal && p.From.External(), spec.ProxyInternalPolicyScope},
