@@ -342,3 +342,12 @@ func TestABaselineDoesNotChangeWhichRequirementsFail(t *testing.T) {
 		t.Errorf("%v fail without the baseline, and %v with it", failed[0], failed[1])
 	}
 }
+
+func TestTheProbesOfASecondBugAreNotFiledUnderTheFirst(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	r, _ := runOnReference(t, "--fault", "internal-local-falls-back,health-check-counts-remote", "--focus", "proxy-external-local-node-endpoints-7")
+	if got := violatedRequirements(r); !slices.Equal(got, []spec.ID{spec.ProxyHealthCheckLocalEndpoints, spec.ProxyInternalLocalDrops}) {
+		t.Errorf("the failed requirements are %v", got)
+	}
+}

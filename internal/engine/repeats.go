@@ -41,7 +41,7 @@ func (d *diagnosis) isRepeat(f *finding) bool {
 // shareTrigger publishes the settings that provoke a fully shrunk finding, so that later findings of any check can be compared with them.
 func (d *diagnosis) shareTrigger(f *finding) {
 	if traits := scenario.Trigger(f.scenario, f.passingVariants); len(traits) > 0 && d.triggersApply() {
-		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered}
+		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered, Observed: f.reportedCase.Facts.Observed}
 		d.triggers = append(d.triggers, t)
 		state.SharedTriggers(t)
 	}
@@ -62,7 +62,8 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 	for i, t := range slices.Concat(d.triggers, state.SharedTriggers()) {
 		// Use a trigger only if its requirement has the same level (MUST or SHOULD) as f.requirement, or is a MUST that has certainly failed.
 		level, certain := spec.Default().Get(t.Requirement).Level, i < len(d.triggers) || slices.Contains(failed, t.Requirement)
-		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || state.KnownToBreak(t.Requirement) {
+		sameSymptom := t.Unanswered == f.unanswered && (f.unanswered || t.Observed == f.reportedCase.Facts.Observed)
+		if !sameSymptom || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || state.KnownToBreak(t.Requirement) {
 			continue
 		}
 		variants := scenario.WithoutTrigger(f.scenario, t.Traits, d.isWorthTrying)

@@ -119,6 +119,8 @@ type Trigger struct {
 	Traits []string `json:"traits"`
 	// Unanswered is set if no backend answered.
 	Unanswered bool `json:"unanswered,omitempty"`
+	// Observed is the kind of wrong result.
+	Observed string `json:"observed,omitempty"`
 }
 
 // Service describes a Service in a failure. Settings lists its non-default fields, each as "field: value" with the API's field name.
