@@ -11,6 +11,11 @@ import (
 // storedBlocked is the verdict with which earlier revisions stored a failed or inconclusive result that has a probable cause.
 const storedBlocked result.Verdict = "blocked"
 
+// wasStoredAsBlocked reports whether a result with these causes was stored as "blocked". In early revisions, a pass could outweigh such a result.
+func (r *Report) wasStoredAsBlocked(v result.Verdict, causes []spec.ID) bool {
+	return r.Migrated() && len(causes) > 0 && (v == result.NonConformant || v == result.Unknown)
+}
+
 // blockedReport has the stored values that resolveBlocked replaces.
 type blockedReport struct {
 	verdict      result.Verdict

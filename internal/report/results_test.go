@@ -165,9 +165,9 @@ func TestOnlyAFailedCheckHasWrongDots(t *testing.T) {
 	}
 }
 
-func TestAStoredPassMayOutweighOnlyAnInconclusiveResultWithACause(t *testing.T) {
-	r := Build(Run{}, []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.AllocUnique, "b", result.Unknown)})
-	r.Requirements[0].Verdict = result.Conformant
+func TestAPassOfAnEarlyRevisionMayOutweighOnlyAResultWithACause(t *testing.T) {
+	r := Build(Run{}, []result.Result{resultOf(spec.AllocUnique, "a", result.Conformant), resultOf(spec.AllocUnique, "b", result.NonConformant)})
+	r.Revision, r.Requirements[0].Verdict = 2, result.Conformant
 	for want, cause := range map[bool][]spec.ID{true: nil, false: {spec.AllocDynamicAssigned}} {
 		r.Checks[1].BlockedBy = map[spec.ID][]spec.ID{spec.AllocUnique: cause}
 		if problems := fmt.Sprint(r.contradictions(spec.Default())); strings.Contains(problems, "the verdict of alloc-unique") != want {

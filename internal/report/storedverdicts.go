@@ -26,8 +26,8 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 			on := c.VerdictOn(id)
 			if c.For(id).KnownDeviation != nil && (on == result.NonConformant || on == result.Unknown) || c.Excused[id].Requirement != "" {
 				on = verdict.Excused
-			} else if on == result.Unknown && len(c.BlockedBy[id]) > 0 { // in early revisions, a pass in another check outweighed this
-				on = result.NotJudged
+			} else if r.wasStoredAsBlocked(on, c.BlockedBy[id]) {
+				on = storedBlocked
 			}
 			results[id] = append(results[id], on)
 		}
@@ -35,6 +35,9 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 	for _, v := range r.Requirements {
 		counts.Requirements.add(v.Verdict, v.KnownDeviation)
 		stored, of := result.Verdict(v.Words()), results[v.ID]
+		if r.wasStoredAsBlocked(stored, v.BlockedBy) {
+			stored = storedBlocked
+		}
 		supported := slices.Contains(of, stored) || v.isUntestedOrInapplicable() || v.Verdict == result.Unknown && slices.Contains(of, result.NotJudged)
 		failed, unknown := slices.Contains(of, result.NonConformant), slices.Contains(of, result.Unknown)
 		require(supported && (!failed || stored == result.NonConformant) && (!unknown || v.Verdict != result.Conformant) && len(of) == v.Checks,

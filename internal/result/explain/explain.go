@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -72,10 +73,11 @@ func rank(symptoms []*symptom) []*symptom {
 		}
 		slices.Sort(accounted)
 		main := slices.IndexFunc(s.failures, func(f Failure) bool { return f.Main && f.Requirement == s.ID })
+		defines := slices.IndexFunc(sixbehaviors.All(), func(b sixbehaviors.Behavior) bool { return slices.Contains(b.DefinedBy, s.ID) })
 		keys[s] = []int{
 			-level(s.Requirement), -len(slices.Compact(accounted)),
-			// Of equals, prefer a foundation, one whose own check failed, one that never passed, and then the more basic one.
-			undermined, -min(0, main), min(1, len(s.passes)), len(s.foundations), -len(s.cases),
+			// Of equals, prefer a foundation, one that defines a behavior, one whose own check failed, one that never passed, and a basic one.
+			undermined, -min(0, defines), -min(0, main), min(1, len(s.passes)), len(s.foundations), -len(s.cases),
 		}
 	}
 	slices.SortStableFunc(symptoms, func(a, b *symptom) int {
