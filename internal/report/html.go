@@ -136,7 +136,8 @@ type checkView struct {
 }
 
 var cssClassByVerdict = map[result.Verdict]string{
-	result.Conformant: "good", result.NonConformant: "bad", result.Unknown: "unknown", result.NotJudged: "unjudged", result.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad", NewFailure: "bad",
+	result.Conformant: "good", result.NonConformant: "bad", result.Unknown: "unknown", result.NotJudged: "unjudged",
+	result.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad", NewFailure: "bad",
 }
 
 // ClassOf returns the CSS class of a verdict.

@@ -94,7 +94,8 @@ func (m *metricsWriter) writeCounts(name, help string, c Counts) {
 		verdict string
 		n       int
 	}{
-		{"conformant", c.Conformant}, {"non-conformant", c.Unexcused()}, {"known deviation", c.KnownDeviations}, {"unknown", c.Unknown}, {"not judged", c.NotJudged}, {"not applicable", c.NotApplicable},
+		{"conformant", c.Conformant}, {"non-conformant", c.Unexcused()}, {"known deviation", c.KnownDeviations},
+		{"unknown", c.Unknown}, {"not judged", c.NotJudged}, {"not applicable", c.NotApplicable},
 	} {
 		m.writeSample(name, float64(v.n), "verdict", v.verdict)
 	}
