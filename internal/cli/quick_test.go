@@ -71,7 +71,7 @@ func TestTheFastRunsCatchOrdinaryBugsOfOtherFeatures(t *testing.T) {
 	t.Parallel()
 	for flags, faults := range map[string][]string{
 		"--smoke --suite allocation": {"last-node-port-refused"},
-		"--smoke --suite proxy":      {"source-ranges-ignored", "external-name-proxied", "dns-srv-target-port", "stale-udp-flow"},
+		"--smoke --suite proxy":      {"source-ranges-ignored", "external-name-proxied", "dns-srv-target-port", "stale-udp-flow", "hints-ignored"},
 		"--quick --suite proxy":      {"node-port-change-ignored", "terminating-connections-cut", "unready-connections-cut"},
 	} {
 		for _, name := range faults {
