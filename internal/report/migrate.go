@@ -14,15 +14,20 @@ import (
 
 // The files migrate*.go have all that is known of earlier formats of reports.
 
-// lastCatalogueOfEarlierRevisions is the last catalogue that was published with a revision below currentRevision.
-const lastCatalogueOfEarlierRevisions = 32
+// lastCatalogueOf returns the last catalogue that a binary wrote with an earlier revision.
+func lastCatalogueOf(revision int) int {
+	if revision == 8 {
+		return 33
+	}
+	return 32
+}
 
 // Migrated reports whether the report was stored with an earlier revision. It has the verdicts that it stored, which this release cannot recompute.
 func (r *Report) Migrated() bool { return r.Revision < currentRevision }
 
 // hasImpossibleRevision reports whether the revision was lowered, which would keep the verdicts from being recomputed.
 func (r *Report) hasImpossibleRevision() bool {
-	return r.Migrated() && catalogues.Version(r.Catalogue) > lastCatalogueOfEarlierRevisions
+	return r.Migrated() && catalogues.Version(r.Catalogue) > lastCatalogueOf(r.Revision)
 }
 
 // earlierFields are fields of a Report that only earlier revisions have.

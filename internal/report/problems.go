@@ -115,7 +115,7 @@ func (r *Report) validateIDsAndVerdicts(catalogue *spec.Catalogue) []error {
 	for _, p := range r.Profiles {
 		valid = valid && slices.Contains(profiles, p.Profile) && slices.Contains(runVerdicts, p.Verdict)
 	}
-	if r.BehaviorVerdicts != nil {
+	if !r.Migrated() || r.BehaviorVerdicts != nil {
 		valid = valid && slices.EqualFunc(r.BehaviorVerdicts, sixbehaviors.All(), func(row BehaviorVerdict, b sixbehaviors.Behavior) bool {
 			return row.Name == b.Name && slices.Contains(runVerdicts, row.Verdict) &&
 				!slices.ContainsFunc(slices.Concat(row.Failed, row.KnownDeviations, row.BlockedBy), func(id spec.ID) bool { return !seen[id] })

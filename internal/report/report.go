@@ -26,7 +26,7 @@ import (
 const SchemaVersion = 2
 
 // currentRevision is the Revision of a new report. A report with an earlier one is migrated when it is read.
-const currentRevision = 8
+const currentRevision = 9
 
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {

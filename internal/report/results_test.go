@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -172,6 +173,20 @@ func TestAPassOfAnEarlyRevisionMayOutweighOnlyAResultWithACause(t *testing.T) {
 		r.Checks[1].BlockedBy = map[spec.ID][]spec.ID{spec.AllocUnique: cause}
 		if problems := fmt.Sprint(r.contradictions(spec.Default())); strings.Contains(problems, "the verdict of alloc-unique") != want {
 			t.Errorf("with the cause %v: %s", cause, problems)
+		}
+	}
+}
+
+func TestOnlyAnEarlierRevisionMayLackTheRowsOfTheBehaviors(t *testing.T) {
+	for _, c := range []struct {
+		revision  int
+		catalogue string
+		opens     bool
+	}{{8, "", true}, {7, "", false}, {currentRevision, "", false}, {currentRevision, "sha256:0123", false}} {
+		r := reportOf(resultWithFailedCases(spec.ProxyHairpin, "a"))
+		r.Revision, r.Catalogue, r.BehaviorVerdicts = c.revision, cmp.Or(c.catalogue, r.Catalogue), nil
+		if read, err := Decode(asJSON(r)); (err == nil) != c.opens || c.opens && len(read.Behaviors()) != 6 {
+			t.Errorf("%+v: error %v", c, err)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (r *running) noteDisturbance() {
 	if r.disturbed == "" && use.Failed && r.session.Workspace.Others.StuckDeletionMessage.Load() != nil {
 		r.unknown = *r.session.Workspace.Others.StuckDeletionMessage.Load()
 	}
-	if (r.disturbed != "" || r.unknown != "" || use.Failed && len(r.wronglyStored) > 0) && !r.confirmed {
+	if (r.disturbed != "" || r.unknown != "") && !r.confirmed || use.Failed && len(r.wronglyStored) > 0 {
 		r.failures = append(r.failures, r.session.Invariants.Duplicates()...)
 	}
 }

@@ -72,6 +72,7 @@ func endAfterWrongWrite(findings ...Finding) {
 	note(func(r *running) {
 		if slices.ContainsFunc(findings, func(f Finding) bool { return r.followsWrongWrite(f.Requirement) }) {
 			wrong = r.wrongWrite
+			r.failures = append(r.failures, slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return inDataPlane(f.Requirement) })...)
 		}
 	})
 	if wrong != "" {
