@@ -97,6 +97,7 @@ func TestAClaimedFeatureThatAdmissionRejectsIsNotCertified(t *testing.T) {
 		if !bodyContains(r, `"NodePort"`) {
 			return false
 		}
+		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusBadRequest)
 		io.WriteString(w, `{"kind":"Status","status":"Failure","message":"admission webhook \"ports.example.com\" denied the request"}`)
 		return true

@@ -132,7 +132,8 @@ func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
 	both := resultOf("alloc-b", "x", result.NonConformant)
 	both.Requirements = []spec.ID{"alloc-b", "alloc-c"}
 	apart := both.WithOutcomes([]result.Outcome{
-		{Requirement: "alloc-b", State: verdict.Violated, Evidence: "one assertion"}, {Requirement: "alloc-c", State: verdict.Violated, Evidence: "another"},
+		{Requirement: "alloc-b", State: verdict.Violated, Evidence: "x"},
+		{Requirement: "alloc-c", State: verdict.Violated, Evidence: "x", Observations: []verdict.Case{{Facts: bug.Facts{Observed: bug.Accepted}}}},
 	})
 	r := build(c, Run{}, []result.Result{resultOf("alloc-a", "x", result.NonConformant), apart})
 	if got := verdictsByRequirement(r); got["alloc-b"] != explained || got["alloc-c"] != result.NonConformant {

@@ -225,7 +225,9 @@ func TestAnEditedVerdictOfAMigratedReportIsRefused(t *testing.T) {
 			r.Profiles[slices.IndexFunc(r.Profiles, func(p report.ProfileVerdict) bool { return p.Verdict == result.NonConformant })].Verdict = result.Conformant
 		},
 		"does not follow from its checks": func(r *report.Report) {
-			r.Requirements[slices.IndexFunc(r.Requirements, func(v report.RequirementVerdict) bool { return v.Verdict == result.NonConformant && !v.KnownDeviation })].Verdict = result.Conformant
+			r.Requirements[slices.IndexFunc(r.Requirements, func(v report.RequirementVerdict) bool {
+				return v.Verdict == result.NonConformant && !v.KnownDeviation && len(v.BlockedBy) == 0
+			})].Verdict = result.Conformant
 			r.Summary.Requirements.NonConformant--
 			r.Summary.Requirements.Conformant++
 		},

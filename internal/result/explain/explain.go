@@ -119,7 +119,7 @@ func (b *Bug) caused(check int, o *verdict.Outcome, catalogue *spec.Catalogue) b
 	case o.State == verdict.Violated: // but of two requirements that one assertion fails, neither is the cause
 		return has(func(f Failure) bool { return f.Check == check && f.Requirement == o.Requirement }) &&
 			!has(func(f Failure) bool {
-				return f.Check == check && f.Requirement == b.Requirement && f.Evidence == o.Evidence
+				return f.Check == check && f.Requirement == b.Requirement && slices.Equal(f.Facts(false), o.Facts(false))
 			})
 	case o.State == verdict.NotReached: // the failure ended the check
 		return has(func(f Failure) bool { return f.Check == check })

@@ -1,7 +1,6 @@
 package explain_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -106,7 +105,7 @@ func TestEveryFailureIsShownOnceUnderItsLevelOrAHigherOne(t *testing.T) {
 }
 
 func failed(id spec.ID, check int, c bug.Facts) explain.Failure {
-	o := &verdict.Outcome{Requirement: id, State: verdict.Violated, Evidence: fmt.Sprint(id, c)}
+	o := &verdict.Outcome{Requirement: id, State: verdict.Violated}
 	return explain.Failure{Outcome: o, Check: check, Cases: []bug.Facts{c}, Main: true}
 }
 

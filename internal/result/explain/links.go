@@ -105,7 +105,7 @@ func (s *symptom) shows(result wrongResult) bool {
 
 func (s *symptom) sharesAssertion(other *symptom) bool {
 	return slices.ContainsFunc(s.failures, func(f Failure) bool {
-		return slices.ContainsFunc(other.failures, func(g Failure) bool { return f.Check == g.Check && f.Evidence == g.Evidence })
+		return slices.ContainsFunc(other.failures, func(g Failure) bool { return f.Check == g.Check && slices.Equal(f.Cases, g.Cases) })
 	})
 }
 
