@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -188,5 +189,24 @@ func TestOnlyAnEarlierRevisionMayLackTheRowsOfTheBehaviors(t *testing.T) {
 		if read, err := Decode(asJSON(r)); (err == nil) != c.opens || c.opens && len(read.Behaviors()) != 6 {
 			t.Errorf("%+v: error %v", c, err)
 		}
+	}
+}
+
+func TestAQuickRunOfAnEarlierRevisionOpens(t *testing.T) {
+	r := Build(Run{Selection: &Selection{Quick: true}}, []result.Result{resultWithFailedCases(spec.ProxyHairpin, "a")})
+	r.Revision, r.BehaviorVerdicts = 8, nil
+	r.Missing = slices.DeleteFunc(r.Missing, func(id spec.ID) bool { return id == localDropsID })
+	r.Selection.Unasked, r.Summary.Requirements.NotJudged = []spec.ID{localDropsID}, 0
+	for _, id := range r.missingForFullPass(r.catalogue()) {
+		if id != spec.ProxyHairpin {
+			r.Summary.Requirements.NotJudged++
+		}
+	}
+	if _, err := Decode(asJSON(r)); err != nil {
+		t.Error(err)
+	}
+	r.Summary.Requirements.NotJudged += 2
+	if _, err := Decode(asJSON(r)); err == nil {
+		t.Error("a wrong count is accepted")
 	}
 }

@@ -45,8 +45,10 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 		require(catalogues.Version(r.Catalogue) == 0 || v.Level == catalogue.Get(v.ID).Level, "%s has another level in the catalogue", v.ID)
 	}
 	require(len(r.Requirements) == len(results), "field requirements does not list those of the checks")
+	needed := counts // a quick run need not count the requirements that it leaves out on purpose
+	needed.Requirements.NotJudged += len(slices.DeleteFunc(r.missingForFullPass(catalogue), func(id spec.ID) bool { return results[id] != nil }))
 	counts.Requirements.NotJudged += len(r.verdictsWithoutResults())
-	require(counts == r.Summary, "field summary does not count the stored verdicts")
+	require(counts == r.Summary || needed == r.Summary, "field summary does not count the stored verdicts")
 
 	agrees := func(stored result.Verdict, includes func(*RequirementVerdict) bool) bool {
 		return !slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool {
