@@ -100,7 +100,7 @@ func awaitNamespaceDeletion(ctx context.Context, client apiclient.Interface, lab
 			return all.Items, nil
 		}
 		if wait.Sleep(ctx, 500*time.Millisecond) != nil {
-			return all.Items, nil
+			return all.Items, nil //nolint:nilerr // an interrupted wait reports what is left, as a stalled one does
 		}
 	}
 }
