@@ -176,6 +176,24 @@ func TestAPassOfAnEarlyRevisionMayOutweighOnlyAResultWithACause(t *testing.T) {
 			t.Errorf("with the cause %v: %s", cause, problems)
 		}
 	}
+	r.Revision, r.Checks[1].BlockedBy = 3, map[spec.ID][]spec.ID{spec.AllocUnique: {spec.AllocDynamicAssigned}}
+	if problems := fmt.Sprint(r.contradictions(spec.Default())); !strings.Contains(problems, "the verdict of alloc-unique") {
+		t.Errorf("in revision 3: %s", problems)
+	}
+}
+
+func TestAStoredRowCannotPassBesideItsFailedRequirement(t *testing.T) {
+	r := reportOf(resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP))
+	r.Catalogue = "sha256:0123"
+	if problems := r.Problems(); len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	for i := range r.BehaviorVerdicts {
+		r.BehaviorVerdicts[i].Verdict = result.Conformant
+	}
+	if problems := fmt.Sprint(r.Problems()); !strings.Contains(problems, "the verdict of behavior traffic-policies") {
+		t.Error(problems)
+	}
 }
 
 func TestOnlyAnEarlierRevisionMayLackTheRowsOfTheBehaviors(t *testing.T) {

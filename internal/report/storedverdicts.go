@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -40,6 +41,7 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 		}
 		supported := slices.Contains(of, stored) || v.isUntestedOrInapplicable() || v.Verdict == result.Unknown && slices.Contains(of, result.NotJudged)
 		failed, unknown := slices.Contains(of, result.NonConformant), slices.Contains(of, result.Unknown)
+		unknown = unknown || r.Revision > 2 && slices.Contains(of, storedBlocked) // up to revision 2, a pass could outweigh it
 		require(supported && (!failed || stored == result.NonConformant) && (!unknown || v.Verdict != result.Conformant) && len(of) == v.Checks,
 			"the verdict of %s does not follow from its checks", v.ID)
 		require(catalogues.Version(r.Catalogue) == 0 || v.Level == catalogue.Get(v.ID).Level, "%s has another level in the catalogue", v.ID)
@@ -66,6 +68,11 @@ func (r *Report) contradictions(catalogue *spec.Catalogue) (problems []error) {
 			InPart: true, AsExpected: true, result.NotJudged: true,
 		}
 		require(supported[p.Verdict] && agrees(p.Verdict, func(v *RequirementVerdict) bool { return r.countsToward(p.Profile, v) }), "the verdict of profile %s does not follow from its requirements", p.Profile)
+	}
+	for _, row := range r.AsStored().BehaviorVerdicts {
+		b := sixbehaviors.Named(row.Name)
+		require(row.Verdict.ExitCode() != ExitConformant || agrees(row.Verdict, func(v *RequirementVerdict) bool { return b.Includes(v.ID) }),
+			"the verdict of behavior %s does not follow from its requirements", row.Name)
 	}
 	failed := slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.Failure != nil && c.KnownDeviation == nil })
 	require(agrees(r.Verdict, func(*RequirementVerdict) bool { return true }) && (failed || r.Verdict != result.NonConformant), "field verdict does not follow from the requirements")
