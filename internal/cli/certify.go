@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
@@ -18,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/bundle"
 	"github.com/service-conformance/conformance/internal/run/anonymize"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/util/owned"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
@@ -169,16 +169,7 @@ var executableDigest = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	file, err := os.Open(self)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, file); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("sha256:%x", h.Sum(nil)), nil
+	return nodebinaries.Digest(self)
 })
 
 // essentialFlagForCertify returns the value that certify uses for --essential: the value that the user passed, or else true unless --slow is set.

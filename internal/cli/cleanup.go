@@ -58,10 +58,7 @@ It exits 70 if something could not be removed.`,
 				fmt.Fprintln(cmd.OutOrStdout(), "namespace", name)
 			}
 			if err != nil {
-				if e := errorIfInterrupted(cmd.Context(), err); e != nil {
-					return e
-				}
-				return harnessError("%w", err)
+				return cmp.Or(errorIfInterrupted(cmd.Context(), err), harnessError("%w", err))
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%d namespaces removed\n", len(removed))
 			return left

@@ -14,6 +14,16 @@ func newGroup(name, short string, commands ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// requireArguments returns a check of the positional arguments that fails with the given advice.
+func requireArguments(valid cobra.PositionalArgs, advice string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if valid(cmd, args) != nil {
+			return usage("%s", advice)
+		}
+		return nil
+	}
+}
+
 // rejectArguments rejects positional arguments. If the command has subcommands, it suggests or lists them.
 func rejectArguments(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {

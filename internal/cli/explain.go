@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 func newExplain() *cobra.Command {
@@ -148,11 +149,7 @@ func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 	field("explain-feature", r.Feature)
 	field("explain-profile", string(r.Profile))
 	field("explain-versions", r.Versions)
-	var needs []string
-	for _, n := range r.Needs {
-		needs = append(needs, string(n))
-	}
-	field("explain-needs", strings.Join(needs, ", "))
+	field("explain-needs", plaintext.List(r.Needs))
 	if r.AlsoIfClaimed != "" {
 		field("explain-claim", words.In(language, "explain-claim-text")+" "+string(r.AlsoIfClaimed))
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -68,12 +69,8 @@ func newImagePush() *cobra.Command {
 		Use:     "push REFERENCE",
 		Short:   "push an image to a registry, using the credentials from docker login",
 		Example: "  conformance image push --agent registry.example.com/team/conformance-agent:v1",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return usage("specify exactly one image, for example: conformance image push registry.example.com/team/conformance-agent:v1")
-			}
-			return nil
-		},
+		Args: requireArguments(cobra.ExactArgs(1),
+			"specify exactly one image, for example: conformance image push registry.example.com/team/conformance-agent:v1"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := name.NewTag(args[0]); err != nil {
 				return usage("%w", err)
@@ -81,10 +78,7 @@ func newImagePush() *cobra.Command {
 			return f.withImages(cmd, func(images []v1.Image, platforms string) error {
 				pushed, err := image.Push(cmd.Context(), args[0], images)
 				if err != nil {
-					if e := errorIfInterrupted(cmd.Context(), err); e != nil {
-						return e
-					}
-					return harnessError("%w", err)
+					return cmp.Or(errorIfInterrupted(cmd.Context(), err), harnessError("%w", err))
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "%s for %s: %s\n", args[0], platforms, pushed)
 				return nil

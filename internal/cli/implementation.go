@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -280,9 +281,7 @@ func (i *implementation) addDeclaration(name, value *yaml.Node) error {
 // claim returns what the implementation file says is supported. The report in a certification bundle must match it.
 func (i *implementation) claim() bundle.Claim {
 	c := bundle.Claim{Suites: i.Suites, Features: i.Features, ControlPlane: i.ControlPlane, DataPlane: i.DataPlane, LoadBalancer: i.LoadBalancer}
-	if i.Submitter != nil {
-		c.Submitter = *i.Submitter
-	}
+	c.Submitter = ptr.Deref(i.Submitter, report.Submitter{})
 	for _, p := range i.Profiles {
 		c.Profiles = append(c.Profiles, string(p))
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -91,10 +92,7 @@ func newLabList() *cobra.Command {
 			table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 			fmt.Fprintln(table, "NAME\tKUBERNETES\tNODES\tPROXY\tSERVICE CIDR\tKUBECONFIG")
 			for _, r := range up {
-				proxy := r.Proxy
-				if proxy == "" {
-					proxy = "-"
-				}
+				proxy := cmp.Or(r.Proxy, "-")
 				fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Version, len(r.Nodes), proxy, strings.Join(r.ServiceCIDRs, ","), r.Kubeconfig)
 			}
 			if err := table.Flush(); err != nil {
@@ -196,10 +194,7 @@ func reexecInNamespaces(ctx context.Context, out io.Writer, o lab.Options) (done
 	}
 	code, err := withForwardedSignals(ctx, isolation.Isolate)
 	if err != nil {
-		if e := errorIfInterrupted(ctx, err); e != nil {
-			return false, e
-		}
-		return false, harnessError("%w", err)
+		return false, cmp.Or(errorIfInterrupted(ctx, err), harnessError("%w", err))
 	}
 	return true, &exitError{code: code}
 }
@@ -216,8 +211,5 @@ func withForwardedSignals(ctx context.Context, run func(<-chan os.Signal) (int, 
 
 // labErrorWithExitCode wraps the error of a lab that could not start as a usage error, or as an interruption if the start was interrupted.
 func labErrorWithExitCode(ctx context.Context, err error) error {
-	if e := errorIfInterrupted(ctx, err); e != nil {
-		return e
-	}
-	return usage("%w", err)
+	return cmp.Or(errorIfInterrupted(ctx, err), usage("%w", err))
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/lab"
@@ -51,12 +52,7 @@ func newLabRestartProxy() *cobra.Command {
 as they would after a crash. Pods, Services and the API server are not affected. Use this to test a new build of your proxy.`,
 		Example: `  conformance lab up --proxy-command './my-proxy --kubeconfig {kubeconfig} --node {node}'
   go build ./cmd/my-proxy && conformance lab restart-proxy node-1 node-2 node-3 && conformance run --tier lab --attach --focus proxy-tcp-forwarded`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return usage("specify at least one node, for example: conformance lab restart-proxy node-1")
-			}
-			return nil
-		},
+		Args: requireArguments(cobra.MinimumNArgs(1), "specify at least one node, for example: conformance lab restart-proxy node-1"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return restartProxies(cmd.Context(), cmd.OutOrStdout(), name, args)
 		},
@@ -66,18 +62,12 @@ as they would after a crash. Pods, Services and the API server are not affected.
 }
 
 func restartProxies(ctx context.Context, out io.Writer, name string, nodes []string) error {
-	errs := make(chan error, len(nodes))
+	var restarting errgroup.Group
 	for _, node := range nodes {
-		go func() { errs <- standing.RestartProxy(ctx, "", name, node) }()
+		restarting.Go(func() error { return standing.RestartProxy(ctx, "", name, node) })
 	}
-	var first error
-	for range nodes {
-		if err := <-errs; err != nil && first == nil {
-			first = err
-		}
-	}
-	if first != nil {
-		return labErrorWithExitCode(ctx, first)
+	if err := restarting.Wait(); err != nil {
+		return labErrorWithExitCode(ctx, err)
 	}
 	for _, node := range nodes {
 		fmt.Fprintf(out, "the proxy on %s is ready\n", node)

@@ -37,12 +37,7 @@ func newReportRender() *cobra.Command {
 		Long:  "Render a report in these formats:\n\n" + formatsHelp() + "\nThe partial results of a killed run can be rendered too.\n" + reportArgumentHelp,
 		Example: `  conformance report render conformance-report
   conformance report render conformance-report --format html,md --to public`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return usage("specify one report: a report.json, a report directory or a bundle")
-			}
-			return nil
-		},
+		Args: requireArguments(cobra.ExactArgs(1), "specify one report: a report.json, a report directory or a bundle"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			formats, err := formatsNamed(names)
 			if err != nil {

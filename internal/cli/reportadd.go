@@ -24,12 +24,7 @@ func newReportAdd() *cobra.Command {
 		Long: `Verify a bundle, copy it to IMPLEMENTATION/VERSION/MODE/bundle.tar.gz in a directory of reports, and update the index and badges.
 The path is derived from the project and version in the bundle. Another bundle at that path is never replaced.`,
 		Example: "  conformance report add bundle.tar.gz --to conformance/reports",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return usage("specify one bundle: the .tar.gz that certify wrote")
-			}
-			return nil
-		},
+		Args:    requireArguments(cobra.ExactArgs(1), "specify one bundle: the .tar.gz that certify wrote"),
 	}
 	to := cmd.Flags().String("to", "reports", "existing directory of reports, such as reports/ in a clone of this project")
 	mode := cmd.Flags().String("mode", "", `name of the configuration (default: the implementation file's variant, kube-proxy's mode, or "default")`)

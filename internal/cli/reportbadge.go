@@ -13,12 +13,7 @@ func newReportBadge() *cobra.Command {
 		Short:   "print an SVG badge with the subject, scope and verdict of a report",
 		Long:    "Print an SVG badge with the subject, scope and verdict of a report. A bundle gets a conformant badge only if it passes verification.\n" + reportArgumentHelp,
 		Example: "  conformance report badge conformance-report >docs/badge.svg",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return usage("specify one report: a report.json, a report directory or a bundle")
-			}
-			return nil
-		},
+		Args:    requireArguments(cobra.ExactArgs(1), "specify one report: a report.json, a report directory or a bundle"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := bundle.OpenReport(args[0])
 			if err == nil && r.Verdict == result.Conformant && isBundle(args[0]) {

@@ -24,12 +24,7 @@ func newReportCoverage() *cobra.Command {
 		Short:   "show which runs tested each check, and why the others did not",
 		Long:    "Show which runs tested each check, and why the others did not.\n" + reportArgumentHelp,
 		Example: `  conformance report coverage lab=lab/report.json kind=kind/report.json --write coverage.md`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return usage("specify at least one report, as NAME=REPORT")
-			}
-			return nil
-		},
+		Args:    requireArguments(cobra.MinimumNArgs(1), "specify at least one report, as NAME=REPORT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var all []report.Covered
 			for _, arg := range args {

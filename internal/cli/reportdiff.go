@@ -21,12 +21,7 @@ func newReportDiff() *cobra.Command {
 			"If OLD did not try its cases, it is listed apart, and the exit code is the same.\n" + reportArgumentHelp,
 		Example: `  conformance report diff main/ branch/
   conformance report diff main/report.json branch/report.json --format md >>"$GITHUB_STEP_SUMMARY"`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 2 {
-				return usage("specify two reports, the older one first")
-			}
-			return nil
-		},
+		Args: requireArguments(cobra.ExactArgs(2), "specify two reports, the older one first"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var reports [2]*report.Report
 			for i, name := range args {

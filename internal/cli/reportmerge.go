@@ -30,12 +30,7 @@ with the same seed, and is shown as a retry. Merged runs are at best conformant 
 		Example: `  conformance run --shard 1/2 --report-dir part-1    # on one machine
   conformance run --shard 2/2 --report-dir part-2    # on another one
   conformance report merge part-1 part-2 --out conformance-report`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return usage("specify the reports to merge")
-			}
-			return nil
-		},
+		Args: requireArguments(cobra.MinimumNArgs(1), "specify the reports to merge"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if out == "" {
 				return usage("specify the output directory with --out")

@@ -27,12 +27,7 @@ A report.json or a report directory is checked too, but has no claim or checksum
 Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2 the report is consistent, but is not a bundle.`,
 		Example: `  conformance report verify example-proxy-1.2.0.tar.gz
   conformance report verify submitted/ --against repeated/`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return usage("specify a bundle: a directory or a .tar.gz")
-			}
-			return nil
-		},
+		Args: requireArguments(cobra.MinimumNArgs(1), "specify a bundle: a directory or a .tar.gz"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			suite, err := currentSuiteInfo()
 			if err != nil {
