@@ -173,9 +173,6 @@ func (cp *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefi
 	if err == nil {
 		err = own.Restart(ctx, serviceCIDRs...)
 	}
-	if candidate.IsUnavailable(err) {
-		state.EndUnavailable(err)
-	}
 	Must(err)
 	if t, ok := cp.workspace.Config.Transport.(*http.Transport); ok {
 		t.CloseIdleConnections() // they lead to the server that was killed
@@ -224,9 +221,6 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	own, err := candidate.OwnServer(cp.workspace.Lease)
 	if err == nil {
 		access, err = own.AnotherServer(ctx, gates)
-	}
-	if candidate.IsUnavailable(err) {
-		state.EndUnavailable(err)
 	}
 	Must(err)
 	ginkgo.DeferCleanup(transport.Disconnect, access)

@@ -148,23 +148,7 @@ func Regressed(changes []Change) bool {
 	})
 }
 
-// CountChanges says how many changes there are of each kind.
-func CountChanges(changes []Change) string {
-	if len(changes) == 0 {
-		return "no verdict changed"
-	}
-	n := map[Kind]int{}
-	for _, c := range changes {
-		n[c.Kind]++
-	}
-	fixes := fmt.Sprintf("%d fixes", n[Fix])
-	if n[Fix] == 1 {
-		fixes = "1 fix"
-	}
-	return fmt.Sprintf("%s, %s, %d new, %d gone", counted(n[Regression], "regression"), fixes, n[New], n[Gone])
-}
-
-// CountedPhrase is like CountChanges, but returns a phrase that can be translated.
+// CountedPhrase says how many changes there are of each kind.
 func CountedPhrase(changes []Change) words.Phrase {
 	if len(changes) == 0 {
 		return words.Say("no-changes")

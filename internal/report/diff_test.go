@@ -68,7 +68,7 @@ func TestChangesAreInOrderAndCounted(t *testing.T) {
 	if got := strings.Join(said, ", "); got != "regression a, regression d, fix b, new e, gone c" {
 		t.Errorf("the changes are %s", got)
 	}
-	if got := CountChanges(changes); got != "2 regressions, 1 fix, 1 new, 1 gone" {
+	if got := CountedPhrase(changes).String(); got != "Regressions: 2, fixes: 1, new: 1, gone: 1." {
 		t.Errorf("counted: %s", got)
 	}
 }

@@ -216,7 +216,7 @@ func changesUnderHeading(heading string, changes []Change) (groups [][]Change) {
 
 func summarizeBugCounts(changes []Change) string {
 	if len(changes) == 0 {
-		return CountChanges(nil)
+		return "no verdict changed"
 	}
 	count := func(heading, noun string) string { return counted(len(changesUnderHeading(heading, changes)), noun) }
 	text := fmt.Sprintf("%s, %s, %s %s", count(headingNewBug, headingNewBug), count(headingFixedBug, headingFixedBug), count(headingNoLongerTested, "requirement"), headingNoLongerTested)

@@ -11,10 +11,10 @@ import (
 )
 
 // Palette colours words on a terminal; the zero Palette leaves them plain.
-type Palette struct{ Red, Yellow, Green, Dim, Reset string }
+type Palette struct{ Red, Yellow, Green, Reset string }
 
 // Colours is the palette of a terminal.
-var Colours = Palette{Red: "\x1b[31m", Yellow: "\x1b[33m", Green: "\x1b[32m", Dim: "\x1b[2m", Reset: "\x1b[0m"}
+var Colours = Palette{Red: "\x1b[31m", Yellow: "\x1b[33m", Green: "\x1b[32m", Reset: "\x1b[0m"}
 
 // listedResidue bounds the list of what a run has left.
 const listedResidue = 5

@@ -11,6 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/service-conformance/conformance/internal/util/testobjects"
 )
 
 // Kind determines whether a Service has a cluster IP. The zero value means Virtual.
@@ -104,9 +106,6 @@ type Port struct {
 	// SameAsNodePort uses the requested node port in place of Number.
 	SameAsNodePort bool `json:"sameAsNodePort,omitempty"`
 }
-
-// unimplementedClass is a loadBalancerClass that no controller implements, so no load balancer is provisioned.
-const unimplementedClass = "service-conformance/none"
 
 const firstDefaultPort = 1000
 
@@ -283,7 +282,7 @@ func (p *Applier) addLoadBalancer(svc *corev1.Service, v *Service) {
 		}
 		return
 	}
-	spec.LoadBalancerClass = new(unimplementedClass)
+	spec.LoadBalancerClass = new(testobjects.NoLoadBalancerClass)
 	for _, in := range v.Ingress {
 		for _, ip := range p.externalIPsOf(in.Address, spec.IPFamilies) {
 			point := corev1.LoadBalancerIngress{IP: ip, IPMode: nilIfZero(in.Mode)}

@@ -127,9 +127,6 @@ func CurrentChecks() map[string][]Check {
 
 var indexCache sync.Map // maps a catalogue digest to its *Index
 
-// OfVersion returns the index of a published catalogue version.
-func OfVersion(version int) *Index { return Lookup(publications.Publications()[version-1].Digest) }
-
 // Lookup returns the index of the catalogue with the given digest, or nil if this binary does not know it. It panics if the embedded files
 // are broken, which `make verify` rules out. It is safe for concurrent use; callers must not modify the result.
 func Lookup(digest string) *Index {

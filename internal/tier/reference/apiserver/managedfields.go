@@ -33,8 +33,8 @@ type write struct {
 const maxWrites = 32
 
 // typeConverter knows the structure of the served types: which lists are maps, and by which keys. client-go has that of
-// all types, but would bind every API group into the program, and half of the time of its build. It is made by Prepare
-// or at first use, and shared by all servers.
+// all types, but would bind every API group into the program, and half of the time of its build. It is made
+// at first use, and shared by all servers.
 var typeConverter = sync.OnceValue(func() managedfields.TypeConverter {
 	parser := &typed.Parser{}
 	parser.Schema.Types = structure()

@@ -25,7 +25,6 @@ type encoding struct {
 	as     string
 	beta   bool // the shape is that of v1beta1
 	pretty bool
-	stream bool // the client named ;stream=watch
 }
 
 // negotiate finds the best encoding among what the client accepts. For a watch there is no YAML.
@@ -56,7 +55,6 @@ func negotiate(r *http.Request, watch bool) (encoding, error) {
 			if v != "watch" || !watch {
 				continue
 			}
-			e.stream = true
 		}
 		if v, ok := clause.Params["pretty"]; ok {
 			e.pretty = v == "1"

@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/reference/rulebook"
 )
 
-// openAPIDocument is one encoded document of /openapi/v3. It is made by Prepare or at first use, and shared by all servers.
+// openAPIDocument is one encoded document of /openapi/v3. It is made at first use, and shared by all servers.
 type openAPIDocument struct {
 	data []byte
 	hash string

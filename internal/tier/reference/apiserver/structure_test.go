@@ -68,7 +68,7 @@ func TestStructureRulesAreNeeded(t *testing.T) {
 	}
 }
 
-// BenchmarkStructure measures building the apply schema, which Prepare or the first apply waits for.
+// BenchmarkStructure measures building the apply schema, which the first apply waits for.
 func BenchmarkStructure(b *testing.B) {
 	for b.Loop() {
 		structure()
