@@ -9,7 +9,6 @@ import (
 
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
-	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
 // The fake API server times out on some Service creations, as an overloaded one does.
@@ -51,7 +50,7 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 					worst = result.Unknown
 				}
 				for _, e := range res.Evidence {
-					hasFirstAttempt = hasFirstAttempt || e.Name == runner.FirstAttempt && strings.Contains(e.Value, "504")
+					hasFirstAttempt = hasFirstAttempt || e.Name == result.EarlierAttempt && strings.Contains(e.Value, "504")
 				}
 			}
 			if hasFirstAttempt != c.first || worst != c.verdict {

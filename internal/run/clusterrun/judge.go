@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
@@ -93,12 +92,7 @@ func discoverServiceCIDR(ctx context.Context, file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	cp, err := c.ControlPlane(ctx, candidate.Request{})
-	if err != nil {
-		return "", err
-	}
-	defer cp.Release()
-	return spec.ServiceCIDRs(cp.ServiceCIDRs()).String(), nil
+	return spec.ServiceCIDRs(c.ServiceCIDRs()).String(), nil
 }
 
 // inconclusiveReport returns a report in which every check of the i-th cluster is inconclusive for the given reason.

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/runner"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // ErrFailFast is the cause of a run that stopped at its first failure.
@@ -70,7 +71,8 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		progress: runner.NewProgress(progressOut, p.Terminal, runnable.Runs()), runnableChecks: checkNameSet(runnable),
 	}
 	o := runner.Options{
-		Selection: p.Selection, Candidate: describedCandidate{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
+		Selection: p.Selection, Candidate: runner.Described{Candidate: t.Candidate, Description: run.Candidate},
+		RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
 		Parallel: p.workerCount(t.Workers), Outlives: t.Outlives, SecondAttempt: !p.InProcess && len(run.Candidate.Faults) == 0,
 		Replica: t.Replica, Leaked: e.recordLeakedResources,
 		Sink: e.recordEvent, Supervisor: t.Supervisor, Unexplained: func(err error) { e.recordComponentFailure("a shared component", err) },
@@ -149,7 +151,7 @@ func (p *Plan) printHeader(run *report.Run) {
 		p.suggestNarrowerFocus()
 	}
 	if len(p.otherCIDRRequirements) > 0 {
-		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherCIDRRequirements))
+		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", plaintext.List(p.otherCIDRRequirements))
 	}
 	if p.OnStart != nil {
 		p.OnStart(p.Checks)

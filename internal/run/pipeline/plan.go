@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -139,14 +138,6 @@ func (p *Plan) ExpectationsFor(what *candidate.Description) (list report.Expecta
 	}
 	list.FailOnUnexpectedPass = p.FailOnUnexpectedPass
 	return list, err
-}
-
-func joinIDs(ids []spec.ID) string {
-	names := make([]string, len(ids))
-	for i, id := range ids {
-		names[i] = string(id)
-	}
-	return strings.Join(names, ", ")
 }
 
 // suggestNarrowerFocus prints a hint if most of the checks that --focus selects for a requirement are mainly about other requirements.

@@ -41,7 +41,7 @@ func TestThePreviewListsTheEffectsOfWhatRuns(t *testing.T) {
 		{"proxy", "at most 6 at a time", true, true}, {"proxy", "excludes a node", true, true},
 	} {
 		p := &Plan{Config: Config{Selection: runner.Selection{Suites: []string{test.suite}, ServiceCIDRs: []string{"10.43.0.0/16"}, OtherRanges: true, Slow: true}}}
-		if text := p.Preview(describedCandidate{description: describeDisposableCluster(test.allowed)}); strings.Contains(text, test.effect) != test.want {
+		if text := p.Preview(runner.Described{Description: describeDisposableCluster(test.allowed)}); strings.Contains(text, test.effect) != test.want {
 			t.Errorf("%+v:\n%s", test, text)
 		}
 	}
@@ -113,7 +113,7 @@ func TestChecksRequestNoMoreLoadBalancersThanTheyDeclare(t *testing.T) {
 	defer r.Close(t.Context())
 	what := r.Describe()
 	what.Lacks = []spec.Capability{spec.OwnNodes, spec.ProxyConfiguration, spec.RestartControlPlane, spec.RestartControllers, spec.ProxyStops}
-	m, total := &loadBalancerCounter{Candidate: describedCandidate{r, what}}, 0
+	m, total := &loadBalancerCounter{Candidate: runner.Described{Candidate: r, Description: what}}, 0
 	o := runner.Options{Candidate: m, Seed: 1, Sink: func(e result.Event) {
 		if e.Result != nil {
 			if m.peakCount > min(m.declaredCount, candidate.MaxLoadBalancers) {

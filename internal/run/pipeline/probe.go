@@ -14,16 +14,9 @@ import (
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/probe"
+	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
-
-// describedCandidate wraps the implementation under test, and replaces its description with one that includes what Plan.probe found.
-type describedCandidate struct {
-	candidate.Candidate
-	description candidate.Description
-}
-
-func (d describedCandidate) Describe() candidate.Description { return d.description }
 
 // probe inspects the implementation before the checks start, and stores its description and expected failures in run. A failed probe is only a
 // warning, because the checks that depend on it will run into the same problem.
@@ -48,7 +41,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 		})
 	}
 	if p.Traffic {
-		if what.Unserved, err = p.Unserved(ctx, describedCandidate{c, what}); err != nil {
+		if what.Unserved, err = p.Unserved(ctx, runner.Described{Candidate: c, Description: what}); err != nil {
 			fmt.Fprintf(p.Out, "warning: cannot determine which optional features the proxy serves, so all are tested: %v\n", err)
 		} else if len(what.Unserved) > 0 {
 			fmt.Fprintf(p.Out, "note: not served by the proxy, and so not tested with traffic: %s\n", strings.Join(what.Unserved, ", "))

@@ -96,7 +96,7 @@ func (stopped abortIfStopped) Write(b []byte) (int, error) {
 
 // ginkgoRun runs `ginkgo run` with the arguments, silently. That a check failed is not an error here.
 func ginkgoRun(ctx context.Context, args []string) (err error) {
-	null, err := devNull()
+	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}

@@ -138,7 +138,7 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	silence()
 	runHere(ctx, &Options{
 		Selection: config.Selection, RunID: config.RunID, Version: config.Version, Seed: config.Seed,
-		Candidate: candidateWithDescription{replica, config.Description}, Sink: func(e result.Event) { send(replicaMessage{Event: &e}) },
+		Candidate: Described{replica, config.Description}, Sink: func(e result.Event) { send(replicaMessage{Event: &e}) },
 	}, newTicketTaker(os.Stdin))
 	if accountable, ok := replica.(contract.Accountable); ok {
 		leaked, err := accountable.CloseAndAccount(ctx, config.RunID)
@@ -150,10 +150,11 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	return context.Cause(ctx)
 }
 
-// candidateWithDescription overrides Describe, so that a worker's copy of the candidate reports the parent's description, with the user's declarations.
-type candidateWithDescription struct {
+// Described overrides the description of a candidate, such as with the user's declarations and what the run has probed.
+type Described struct {
 	candidate.Candidate
-	description candidate.Description
+	Description candidate.Description
 }
 
-func (d candidateWithDescription) Describe() candidate.Description { return d.description }
+// Describe implements candidate.Candidate.
+func (d Described) Describe() candidate.Description { return d.Description }

@@ -11,7 +11,6 @@ import (
 	"io"
 	"iter"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -162,7 +161,7 @@ func (s *Selection) Claimed(declarations []harness.Declaration) map[spec.ID]bool
 func (s *Selection) Unasked(declarations []harness.Declaration) (ids []spec.ID) {
 	asked := map[spec.ID]bool{}
 	for _, d := range declarations {
-		if !s.selects(d) || d.OtherRanges {
+		if !s.Selects(d) || d.OtherRanges {
 			continue
 		}
 		for _, id := range d.Requirements {
@@ -234,9 +233,7 @@ func (s *Selection) Validate(declarations []harness.Declaration) error {
 func sortedKeys(m map[string]bool) string { return strings.Join(slices.Sorted(maps.Keys(m)), ", ") }
 
 // Selects reports whether the suites, Focus and Skip admit a check. Unlike Plan, it ignores the Service CIDRs and the shard.
-func (s *Selection) Selects(d harness.Declaration) bool { return s.selects(d) }
-
-func (s *Selection) selects(d harness.Declaration) bool {
+func (s *Selection) Selects(d harness.Declaration) bool {
 	for _, suites := range [][]string{s.Suites, s.ClaimedSuites} {
 		if len(suites) > 0 && !slices.Contains(suites, d.Suite) {
 			return false
@@ -264,7 +261,8 @@ func matchAny(patterns []string, d harness.Declaration, requirements []spec.ID) 
 
 func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, version string) harness.Setup {
 	setup := harness.Setup{
-		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
+		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow,
+		Select: s.Selects, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
 	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
@@ -279,7 +277,7 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 	}
 	if s.Shard.Of > 0 {
 		elsewhere := s.elsewhere(setup)
-		setup.Select = func(d harness.Declaration) bool { return s.selects(d) && !elsewhere[d.Name] }
+		setup.Select = func(d harness.Declaration) bool { return s.Selects(d) && !elsewhere[d.Name] }
 		if s.Beside {
 			setup.Beside = s.Shard
 		}
@@ -541,6 +539,3 @@ func decodeEvent(raw json.RawMessage, sink result.Sink) {
 		sink(e)
 	}
 }
-
-// devNull opens the null device for writing.
-func devNull() (*os.File, error) { return os.OpenFile(os.DevNull, os.O_WRONLY, 0) }

@@ -44,18 +44,18 @@ func TestFocusSelectsByRequirement(t *testing.T) {
 	d := harness.Declaration{Suite: "allocation", Requirements: []spec.ID{"alloc-a", "alloc-b-c"}}
 	for focus, want := range map[string]bool{"alloc-a": true, "alloc-b-*": true, "alloc-?": true, "alloc": false, "api-*": false} {
 		s := Selection{Focus: []string{focus}}
-		if got := s.selects(d); got != want {
+		if got := s.Selects(d); got != want {
 			t.Errorf("focus %s selects: %v, want %v", focus, got, want)
 		}
 	}
 	d.Name = "alloc-a: gives (or not)"
 	for skip, want := range map[string]bool{"alloc-b-c": false, "alloc-a: gives (or not)": false, "*: gives*": false, "api-*": true} {
 		s := Selection{Focus: []string{"alloc-a: gives*"}, Skip: []string{skip}}
-		if got := s.selects(d); got != want {
+		if got := s.Selects(d); got != want {
 			t.Errorf("skip %s selects: %v, want %v", skip, got, want)
 		}
 	}
-	if s := (Selection{Suites: []string{"apischema"}}); s.selects(d) {
+	if s := (Selection{Suites: []string{"apischema"}}); s.Selects(d) {
 		t.Error("a check of another suite was selected")
 	}
 }

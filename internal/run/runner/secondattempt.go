@@ -17,9 +17,6 @@ const (
 	maxRetries = 3
 )
 
-// FirstAttempt is the name under which a result's evidence lists the earlier attempts of a retried check.
-const FirstAttempt = result.EarlierAttempt
-
 // attempts tracks retries. It holds back the results that a retry may change: inconclusive or disturbed results, and passes followed by an API
 // server outage. It forwards all other events to the sink. No retry clears a failure. It is safe for concurrent use.
 type attempts struct {
@@ -96,7 +93,7 @@ func recordEarlierAttempts(r *result.Result, earlier []verdict.Attempt) {
 		if x.State == verdict.Held {
 			text = "passed, but the API server went down right after it"
 		}
-		evidence = append(evidence, result.Evidence{Name: FirstAttempt, Value: text})
+		evidence = append(evidence, result.Evidence{Name: result.EarlierAttempt, Value: text})
 	}
 	r.Attempts, r.Evidence = earlier, append(evidence, r.Evidence...)
 }

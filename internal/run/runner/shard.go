@@ -65,7 +65,7 @@ func (s *Selection) Divided(declarations []harness.Declaration) int {
 }
 
 func (s *Selection) selectedChecks(declarations []harness.Declaration) []harness.Declaration {
-	return slices.DeleteFunc(slices.Clone(declarations), func(d harness.Declaration) bool { return !s.selects(d) })
+	return slices.DeleteFunc(slices.Clone(declarations), func(d harness.Declaration) bool { return !s.Selects(d) })
 }
 
 // elsewhere returns the names of the checks that other shards run. It omits the checks that cannot run at all, because they need
