@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/internal/catalogue/provenance"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Markdown renders the catalogue for people: documents, an overview with counts, and every requirement by area and
@@ -138,11 +139,7 @@ func (c *Catalogue) writeRequirement(b *strings.Builder, r *Requirement, checks 
 		item("Kubernetes", "`"+r.Versions+"`")
 	}
 	if len(r.Needs) > 0 {
-		var needs []string
-		for _, n := range r.Needs {
-			needs = append(needs, string(n))
-		}
-		item("Needs", strings.Join(needs, ", "))
+		item("Needs", plaintext.List(r.Needs))
 	}
 	if r.AlsoIfClaimed != "" {
 		item("Applies to another proxy that claims", string(r.AlsoIfClaimed))

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // ServiceCIDRs are the Service CIDRs of an API server: one, or two of different IP families with the primary first
@@ -37,9 +39,5 @@ func ParseServiceCIDRs(text string) (ServiceCIDRs, error) {
 
 // String returns the format that ParseServiceCIDRs parses.
 func (s ServiceCIDRs) String() string {
-	texts := make([]string, len(s))
-	for i, p := range s {
-		texts[i] = p.String()
-	}
-	return strings.Join(texts, ",")
+	return strings.Join(plaintext.Strings(s), ",")
 }

@@ -416,13 +416,7 @@ func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
 		}
 		return appendDetail(nil, "Also", strings.Join(counts, ", ")+"; the reports name them")
 	}
-	names := func(ids []spec.ID) string {
-		texts := make([]string, len(ids))
-		for i, id := range ids {
-			texts[i] = string(id)
-		}
-		return shortList(texts, b.maxRelatedRequirements)
-	}
+	names := func(ids []spec.ID) string { return shortList(ids, b.maxRelatedRequirements) }
 	var also []string
 	if len(v.Also) > 0 {
 		also = append(also, "failed: "+names(v.Also))

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcribe"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // This file describes each failure of a check from its history.
@@ -90,9 +91,7 @@ func ContextOfAPIFailure(h history.History, o *result.Outcome) *verdict.Context 
 }
 
 func (s *Session) rangeTexts() (serviceCIDRs []string, nodePorts string) {
-	for _, cidr := range s.Workspace.Lease.ServiceCIDRs() {
-		serviceCIDRs = append(serviceCIDRs, cidr.String())
-	}
+	serviceCIDRs = plaintext.Strings(s.Workspace.Lease.ServiceCIDRs())
 	if first, last := s.Workspace.Lease.NodePorts(); first > 0 {
 		nodePorts = spec.PortRange{First: first, Last: last}.String()
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Case is a probe of an assertion, with what led to it.
@@ -69,7 +70,7 @@ func (c *Case) transcribe(reported *verdict.Case, services []string, context *ve
 	}
 	t = &transcript.Transcript{Nodes: e.nodes(), Intermittent: reported.Unstable, Affinity: strings.Contains(e.text, `"ClientIP"`)}
 	if c.Probe.From.Gateway != "" {
-		t.ExternalClient = addressTexts(e.clientAddresses())
+		t.ExternalClient = plaintext.Strings(e.clientAddresses())
 	}
 	last := e.failedProbe(reported)
 	if last == nil {
@@ -118,7 +119,7 @@ func (e *excerpt) selectPods() {
 				return hasPort(e.text, port.Number) || port.Number == int(e.Probe.To.Port())
 			})
 		} else {
-			used = used || e.mentions(addressTexts(p.Addresses)...) || slices.Contains(p.Addresses, e.Probe.To.Addr())
+			used = used || e.mentions(plaintext.Strings(p.Addresses)...) || slices.Contains(p.Addresses, e.Probe.To.Addr())
 		}
 		if !used || slices.ContainsFunc(e.pods, func(q candidate.Pod) bool { return q.PodName == p.PodName }) {
 			continue
@@ -142,7 +143,7 @@ var topologyPattern = regexp.MustCompile(`forZones|trafficDistribution|topology-
 func (e *excerpt) nodes() (nodes []transcript.Node) {
 	zonesMatter := topologyPattern.MatchString(e.text)
 	for _, n := range e.Nodes() {
-		node := transcript.Node{Name: n.Name, Addresses: addressTexts(n.Addresses)}
+		node := transcript.Node{Name: n.Name, Addresses: plaintext.Strings(n.Addresses)}
 		if zonesMatter {
 			node.Zone = n.Zone
 		}
@@ -243,19 +244,12 @@ func probeOf(p *candidate.Probe) transcript.Probe {
 func podOf(action transcript.Action, p *candidate.Pod) *transcript.Pod {
 	pod := &transcript.Pod{Action: action, Name: p.Name}
 	if action == transcript.Start {
-		pod.Node, pod.Labels, pod.Unready, pod.HostNetwork, pod.Addresses = p.Node, p.Labels, p.Unready, p.HostNetwork, addressTexts(p.Addresses)
+		pod.Node, pod.Labels, pod.Unready, pod.HostNetwork, pod.Addresses = p.Node, p.Labels, p.Unready, p.HostNetwork, plaintext.Strings(p.Addresses)
 		for _, port := range p.Ports {
 			pod.Ports = append(pod.Ports, transcript.Port{Name: port.Name, Protocol: string(port.Protocol), Number: port.Number})
 		}
 	}
 	return pod
-}
-
-func addressTexts(addresses []netip.Addr) (texts []string) {
-	for _, a := range addresses {
-		texts = append(texts, a.String())
-	}
-	return texts
 }
 
 func seconds(d time.Duration) int { return int(math.Ceil(d.Seconds())) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // minHostBits is the number of host bits in the smallest primary Service CIDR that kube-apiserver accepts: eight addresses
@@ -90,9 +91,4 @@ func checkServiceCIDR(p netip.Prefix, primary bool, v Version) error {
 }
 
 // List returns the Service CIDRs as strings.
-func (r Ranges) List() (out []string) {
-	for _, p := range r.ServiceCIDRs() {
-		out = append(out, p.String())
-	}
-	return out
-}
+func (r Ranges) List() []string { return plaintext.Strings(r.ServiceCIDRs()) }

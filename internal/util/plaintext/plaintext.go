@@ -57,6 +57,14 @@ func List[S ~string](names []S) string {
 	return Line(strings.Join(texts, ", "))
 }
 
+// Strings returns the text of each value, such as an address or a CIDR.
+func Strings[T fmt.Stringer](values []T) (texts []string) {
+	for _, v := range values {
+		texts = append(texts, v.String())
+	}
+	return texts
+}
+
 // Switches formats boolean settings, such as feature gates, as a sorted flag value: A=true,B=false.
 func Switches(settings map[string]bool) string {
 	var all []string

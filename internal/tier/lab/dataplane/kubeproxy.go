@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // ProxyOptions configure the service proxy on the nodes of a lab.
@@ -104,10 +105,7 @@ func SharedProxy() candidate.ProxyConfiguration {
 
 // kubeProxyConfiguration returns the content of kube-proxy's configuration file for a node.
 func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []netip.Prefix, p candidate.ProxyConfiguration) ([]byte, error) {
-	var ranges []string
-	for _, r := range pods {
-		ranges = append(ranges, r.String())
-	}
+	ranges := plaintext.Strings(pods)
 	config := map[string]any{
 		"apiVersion":         "kubeproxy.config.k8s.io/v1alpha1",
 		"kind":               "KubeProxyConfiguration",
@@ -147,10 +145,7 @@ func mergeMaps(dst, src map[string]any) {
 }
 
 func expandProxyCommand(command, node, kubeconfig, cgroup string, pods []netip.Prefix) string {
-	var ranges []string
-	for _, r := range pods {
-		ranges = append(ranges, r.String())
-	}
+	ranges := plaintext.Strings(pods)
 	return process.Fill(command, "{kubeconfig}", kubeconfig, "{node}", node, "{pod-cidr}", strings.Join(ranges, ","), "{cgroup}", cgroup)
 }
 
