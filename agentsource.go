@@ -10,5 +10,5 @@ import "embed"
 //go:embed go.mod go.sum cmd/conformance-agent/*.go internal/tier/agent/*.go internal/tier/traffic/*.go framework/candidate/*.go framework/spec/*.go fixtures
 //go:embed internal/environment/*.go internal/catalogue/deviation/*.go internal/catalogue/provenance/*.go
 //go:embed internal/util/releases/*.go internal/util/insist/*.go internal/util/testobjects/*.go internal/util/glob/*.go internal/util/kubeversion/*.go
-//go:embed internal/util/plaintext/*.go
+//go:embed internal/util/plaintext/*.go internal/util/wait/*.go
 var AgentSource embed.FS

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"time"
@@ -23,12 +24,8 @@ const LossTimeout = 15 * time.Second
 // order. A connection whose SYN was lost can count as Dropped even if a retransmission was answered; see control.MarkLostSYNsDropped.
 func (n *Network) During(ctx context.Context, probe candidate.Probe, change func()) []candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	if probe.Protocol == "" {
-		probe.Protocol = corev1.ProtocolTCP
-	}
-	if probe.Timeout == 0 {
-		probe.Timeout = LossTimeout
-	}
+	probe.Protocol = cmp.Or(probe.Protocol, corev1.ProtocolTCP)
+	probe.Timeout = cmp.Or(probe.Timeout, LossTimeout)
 	if n.virtual || probe.Protocol != corev1.ProtocolTCP || probe.Connection != "" { // there are no SYN retransmissions to account for
 		return n.sendDuringChange(ctx, n.Send, probe, change)
 	}

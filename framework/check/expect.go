@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -55,9 +56,7 @@ func (c *Case) probe() candidate.Probe {
 		From: c.From, To: c.To, Protocol: c.Protocol, Count: c.Shots, SourcePort: c.SourcePort, Connection: c.Connection, Path: c.Path, Interval: c.interval, Payload: c.Payload, Reversed: c.reversed, Rate: c.Rate,
 		Unconnected: c.Unconnected, Wire: c.Wire,
 	}
-	if p.Protocol == "" {
-		p.Protocol = corev1.ProtocolTCP
-	}
+	p.Protocol = cmp.Or(p.Protocol, corev1.ProtocolTCP)
 	if p.Count == 0 {
 		p.Count = max(1, c.Want.Shots)
 	}

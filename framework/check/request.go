@@ -30,6 +30,7 @@ import (
 	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/check/transport"
 	"github.com/service-conformance/conformance/internal/model/hazard"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // RequestOption modifies a request.
@@ -205,10 +206,8 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 			if s, err := strconv.Atoi(a.Header.Get("Retry-After")); err == nil {
 				pause = time.Duration(s) * time.Second
 			}
-			select {
-			case <-ctx.Done():
+			if wait.Sleep(ctx, pause) != nil {
 				return a, fmt.Errorf("%s: %w", a, ctx.Err())
-			case <-time.After(pause):
 			}
 			continue
 		case transport.NoResponse(a.Code, a.message()), a.Code == http.StatusUnauthorized:

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/sample"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Want is the expected result of a Case: a condition on the outcomes of its requests.
@@ -53,9 +55,7 @@ func (w *Want) weakened() (still Want, ok bool) {
 	if !ok {
 		return *w, false
 	}
-	if still.Text == "" {
-		still.Text = w.Text
-	}
+	still.Text = cmp.Or(still.Text, w.Text)
 	still.AboutSource, still.AboutPort = w.AboutSource, w.AboutPort
 	return still, true
 }
@@ -169,7 +169,7 @@ func NotBy(pods ...candidate.Pod) Want {
 
 // SeenFrom expects every request to be answered by a backend that saw one of the addresses as its source IP.
 func SeenFrom(addresses ...netip.Addr) Want {
-	listed := strings.Join(addressTexts(addresses), " or ")
+	listed := strings.Join(plaintext.Strings(addresses), " or ")
 	return Want{Text: "the backend sees source IP " + listed, AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && slices.Contains(addresses, o.Source.Addr().Unmap())
@@ -179,7 +179,7 @@ func SeenFrom(addresses ...netip.Addr) Want {
 
 // NotSeenFrom expects every request to be answered by a backend that saw none of the addresses as its source IP.
 func NotSeenFrom(addresses ...netip.Addr) Want {
-	texts := addressTexts(addresses)
+	texts := plaintext.Strings(addresses)
 	listed := strings.Join(texts, ", ")
 	if len(texts) > 2 {
 		listed = fmt.Sprintf("%s, %s and %d more", texts[0], texts[1], len(texts)-2)
@@ -271,11 +271,4 @@ func joinPodNames(pods []candidate.Pod) string {
 		ns = append(ns, p.Name)
 	}
 	return strings.Join(ns, ", ")
-}
-
-func addressTexts(addresses []netip.Addr) (texts []string) {
-	for _, a := range addresses {
-		texts = append(texts, a.String())
-	}
-	return texts
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -86,10 +87,7 @@ func (s *series) run() (int, error) {
 			}
 			s.seen[name][verdictOf(&c)] = append(s.seen[name][verdictOf(&c)], i)
 		}
-		residue := r.ResidueLine()
-		if residue == "" {
-			residue = "nobody looked"
-		}
+		residue := cmp.Or(r.ResidueLine(), "nobody looked")
 		if under.name != "none" && did == "" {
 			did = "no occasion"
 		}

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,10 +17,6 @@ func RefusedByPlugin(code int, s *metav1.Status) bool {
 // RefusedByPolicy reports whether an admission webhook or a ValidatingAdmissionPolicy refused a request, or a webhook was not
 // there to be asked. Their codes are those of other refusals; the texts are kube-apiserver's own.
 func RefusedByPolicy(message string) bool {
-	for _, text := range []string{`admission webhook "`, `failed calling webhook "`, "ValidatingAdmissionPolicy '"} {
-		if strings.Contains(message, text) {
-			return true
-		}
-	}
-	return false
+	texts := []string{`admission webhook "`, `failed calling webhook "`, "ValidatingAdmissionPolicy '"}
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(message, text) })
 }

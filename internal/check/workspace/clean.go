@@ -70,8 +70,7 @@ func (w *Workspace) removeNamespace(ctx context.Context, ns string) error {
 	if ns == w.lent {
 		return err
 	}
-	zero := int64(0)
-	deleteErr := w.Client.CoreV1().Namespaces().Delete(ctx, ns, metav1.DeleteOptions{GracePeriodSeconds: &zero})
+	deleteErr := w.Client.CoreV1().Namespaces().Delete(ctx, ns, *metav1.NewDeleteOptions(0))
 	if deleteErr != nil && !apierrors.IsNotFound(deleteErr) && !apierrors.IsConflict(deleteErr) {
 		err = errors.Join(err, fmt.Errorf("delete namespace %s: %w", ns, deleteErr))
 	}

@@ -3,6 +3,7 @@
 package workspace
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"sync"
@@ -112,10 +113,7 @@ func (w *Workspace) PrimaryFamily() corev1.IPFamily {
 }
 
 func userAgent(name string) string {
-	version := harness.Active.Version
-	if version == "" {
-		version = "devel"
-	}
+	version := cmp.Or(harness.Active.Version, "devel")
 	name, _, _ = strings.Cut(name, ":")
 	return "service-conformance/" + version + " (" + name + ")"
 }

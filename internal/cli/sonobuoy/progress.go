@@ -2,6 +2,7 @@ package sonobuoy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -53,10 +54,7 @@ const (
 
 // StartProgress begins to send updates.
 func StartProgress() *Progress {
-	port := os.Getenv(ProgressVariable)
-	if port == "" {
-		port = DefaultProgressPort
-	}
+	port := cmp.Or(os.Getenv(ProgressVariable), DefaultProgressPort)
 	p := &Progress{
 		url: "http://localhost:" + port + "/progress", client: &http.Client{Transport: &http.Transport{}}, stopTimeout: defaultStopTimeout,
 		updatePending: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),

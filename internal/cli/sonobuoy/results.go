@@ -5,6 +5,7 @@ package sonobuoy
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -37,10 +38,7 @@ type Results struct{ dir string }
 
 // OpenResults opens the shared directory, which Sonobuoy has created, and removes the results of an earlier plugin process.
 func OpenResults() (*Results, error) {
-	dir := os.Getenv(ResultsVariable)
-	if dir == "" {
-		dir = DefaultResultsDir
-	}
+	dir := cmp.Or(os.Getenv(ResultsVariable), DefaultResultsDir)
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err

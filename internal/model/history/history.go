@@ -7,6 +7,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -111,12 +112,7 @@ type Unexplained struct {
 // second result lists those whose search timed out.
 func (h *History) Decide(timeLimit time.Duration) (u *Unexplained, undecided []string) {
 	byRegister := h.operationsByRegister()
-	names := make([]string, 0, len(byRegister))
-	for name := range byRegister {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(byRegister)) {
 		s := &linearizabilityChecker{register: name, initialValue: h.Initially[name], timeLimit: timeLimit}
 		switch s.checkLinearizable(byRegister[name]) {
 		case porcupine.Illegal:

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -159,13 +160,7 @@ func (files Files) Report() (*report.Report, error) {
 	return report.Decode(files[report.JSONFile])
 }
 
-func (files Files) names() (names []string) {
-	for name := range files {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+func (files Files) names() []string { return slices.Sorted(maps.Keys(files)) }
 
 // archive returns a .tar.gz with the files in the named directory. The same files always give the same bytes.
 func (files Files) archive(dirName string) ([]byte, error) {

@@ -125,8 +125,6 @@ func splitIndentedValue(lines []string) (value, rest string) {
 
 // Describe formats a failure message: the description, an "expected" line and an "observed" line.
 func Describe(description, expected, observed string) string {
-	if observed == "" {
-		observed = "nothing"
-	}
+	observed = cmp.Or(observed, "nothing")
 	return strings.TrimSpace(description + "\nexpected " + expected + "\nobserved " + observed)
 }

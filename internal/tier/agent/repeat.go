@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // A tunnel between the API server and the pods can lose a request or its response. Running a command twice could change a result:
@@ -42,10 +44,8 @@ func Repeat(ctx context.Context, send func(again bool) ([]byte, error)) ([]byte,
 		if err == nil || rejectionReason(responseBody) != "" {
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause) != nil {
 			return first, firstErr
-		case <-time.After(pause):
 		}
 		responseBody, err = send(true)
 	}

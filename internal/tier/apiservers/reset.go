@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -117,29 +118,12 @@ func (c *Client) list(ctx context.Context, path string) ([]object, error) {
 
 // delete removes the objects, several at a time; objects that are gone already are fine.
 func (c *Client) delete(ctx context.Context, left []leftover) error {
-	queue := make(chan leftover)
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	var first error
-	for range min(resetWorkers, len(left)) {
-		wg.Go(func() {
-			for o := range queue {
-				if err := c.deleteOne(ctx, o); err != nil {
-					mu.Lock()
-					if first == nil {
-						first = err
-					}
-					mu.Unlock()
-				}
-			}
-		})
-	}
+	var deleting errgroup.Group
+	deleting.SetLimit(resetWorkers)
 	for _, o := range left {
-		queue <- o
+		deleting.Go(func() error { return c.deleteOne(ctx, o) })
 	}
-	close(queue)
-	wg.Wait()
-	return first
+	return deleting.Wait()
 }
 
 func (c *Client) deleteOne(ctx context.Context, o leftover) error {

@@ -38,8 +38,7 @@ const pooledPodLabel = "service-conformance/lent"
 // cleanNamespace deletes the objects that a check has left in a pooled namespace, and returns the given pods to the pool. The check has already
 // deleted its Services. The pods lose their labels, so that no Service of a later check selects them by accident.
 func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) error {
-	zero := int64(0)
-	now := metav1.DeleteOptions{GracePeriodSeconds: &zero}
+	now := *metav1.NewDeleteOptions(0)
 	errs := make([]error, len(pods)+4)
 	var done sync.WaitGroup
 	for i, p := range pods {
@@ -160,7 +159,6 @@ func (p *pod) relabel(ctx context.Context, labels map[string]string) error {
 
 // deleteNamespaceAndPods deletes the pods in a namespace, and then the namespace, even if deleting the pods fails.
 func (c *Cluster) deleteNamespaceAndPods(ctx context.Context, name string) error {
-	zero := int64(0)
 	remove := func(what string, request func() error) error {
 		if err := insist.Do(ctx, func(bool) error { return request() }); err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("delete %s: %w", what, err)
@@ -169,7 +167,7 @@ func (c *Cluster) deleteNamespaceAndPods(ctx context.Context, name string) error
 	}
 	return errors.Join(
 		remove("the pods of namespace "+name, func() error {
-			return c.client.CoreV1().Pods(name).DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: &zero}, metav1.ListOptions{})
+			return c.client.CoreV1().Pods(name).DeleteCollection(ctx, *metav1.NewDeleteOptions(0), metav1.ListOptions{})
 		}),
 		remove("namespace "+name, func() error { return c.client.CoreV1().Namespaces().Delete(ctx, name, metav1.DeleteOptions{}) }))
 }

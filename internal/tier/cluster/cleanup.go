@@ -142,8 +142,7 @@ func deletionBlockers(ctx context.Context, client apiclient.Interface, ns *corev
 
 // emptyNamespace removes the pods and finalizers that would delay the deletion of a namespace.
 func emptyNamespace(ctx context.Context, client apiclient.Interface, name string) error {
-	zero := int64(0)
-	err := client.CoreV1().Pods(name).DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: &zero}, metav1.ListOptions{})
+	err := client.CoreV1().Pods(name).DeleteCollection(ctx, *metav1.NewDeleteOptions(0), metav1.ListOptions{})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("delete its pods: %w", err)
 	}

@@ -325,8 +325,7 @@ func (p *pod) remove(ctx context.Context) error {
 		_ = p.agent.Exit(asking) // if this fails, the container stops at the end of that grace period
 	}
 	p.tunnel.close()
-	zero := int64(0)
-	err := insist.Delete(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
+	err := insist.Delete(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, *metav1.NewDeleteOptions(0))
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("delete pod %s: %w", p.PodName, err)
 	}

@@ -12,12 +12,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
+	utilwait "k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/environment"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // maxFillableHostBits is the number of host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
@@ -134,7 +135,7 @@ func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 	if err := services.Delete(ctx, svc.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("temporarily delete Service %s: %w", dnsServiceName, err)
 	}
-	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, serviceDeletionTimeout, true, func(ctx context.Context) (bool, error) {
+	return utilwait.PollUntilContextTimeout(ctx, 100*time.Millisecond, serviceDeletionTimeout, true, func(ctx context.Context) (bool, error) {
 		held, err := services.Get(ctx, svc.Name, metav1.GetOptions{}) // a finalizer may delay the deletion
 		return err != nil || held.DeletionTimestamp == nil, ignoreNotFound(err)
 	})
@@ -168,10 +169,8 @@ func restoreDNS(ctx context.Context, client apiclient.Interface, minAge time.Dur
 		if err == nil {
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 200*time.Millisecond) != nil { // a check's Service may still hold the DNS Service's cluster IP
 			return fmt.Errorf("restore Service %s from its backup in ConfigMap %s/%s: %w", dnsServiceName, metav1.NamespaceSystem, dnsBackupName, err)
-		case <-time.After(200 * time.Millisecond): // a check's Service may still hold the DNS Service's cluster IP
 		}
 	}
 	if err := configMaps.Delete(ctx, dnsBackupName, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
@@ -196,10 +195,8 @@ func (c *Cluster) awaitEarlierChecks(ctx context.Context) error {
 		if i < 0 {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 100*time.Millisecond) != nil {
 			return fmt.Errorf("the Service %s/%s of an earlier check still exists: %w", list.Items[i].Namespace, list.Items[i].Name, context.Cause(ctx))
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -5,6 +5,7 @@ package traffic
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,9 +85,7 @@ func newConnection() *connection { return &connection{attemptLock: make(chan str
 // Once the connection named in probe.Connection has been reset, every further attempt on it has the result Reset. An attempt reconnects
 // only if the connection was never established, no backend has responded on it, or its UDP socket was aborted.
 func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, local netip.Addr) []candidate.Outcome {
-	if probe.Timeout == 0 {
-		probe.Timeout = candidate.DefaultProbeTimeout
-	}
+	probe.Timeout = cmp.Or(probe.Timeout, candidate.DefaultProbeTimeout)
 	probe.To = netip.AddrPortFrom(probe.To.Addr().Unmap(), probe.To.Port())
 	source := netip.AddrPortFrom(local.Unmap(), uint16(probe.SourcePort))
 	admitted := p.acquireSlot(probe.Timeout)

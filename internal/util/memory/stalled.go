@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/service-conformance/conformance/internal/util/wait"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
@@ -47,13 +48,8 @@ func MirrorPressure(ctx context.Context, mirrorPath string, readPressure func(ct
 		return
 	}
 	go func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(time.Second):
-				update()
-			}
+		for wait.Sleep(ctx, time.Second) == nil {
+			update()
 		}
 	}()
 }

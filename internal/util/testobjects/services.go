@@ -1,6 +1,8 @@
 package testobjects
 
 import (
+	"cmp"
+
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,10 +20,7 @@ func EndpointSlice(name string, svc *corev1.Service, family corev1.IPFamily, end
 		AddressType: discoveryv1.AddressType(family), Endpoints: endpoints,
 	}
 	for _, p := range svc.Spec.Ports {
-		number := p.TargetPort.IntVal
-		if number == 0 {
-			number = p.Port
-		}
+		number := cmp.Or(p.TargetPort.IntVal, p.Port)
 		s.Ports = append(s.Ports, discoveryv1.EndpointPort{Name: &p.Name, Protocol: &p.Protocol, Port: &number})
 	}
 	return s

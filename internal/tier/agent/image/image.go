@@ -5,6 +5,7 @@ package image
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,9 +47,7 @@ func Reference(version string) string {
 		return '-'
 	}, version)
 	tag = strings.TrimLeft(tag, ".-")
-	if tag == "" {
-		tag = "devel"
-	}
+	tag = cmp.Or(tag, "devel")
 	return imageName + ":" + tag[:min(len(tag), 128)]
 }
 

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/internal/contract"
 )
@@ -61,10 +62,7 @@ func (w *World) describeService(ctx context.Context, b *strings.Builder, s *core
 	for _, slice := range slices.Items {
 		var list strings.Builder
 		for _, e := range slice.Endpoints {
-			node := "no node"
-			if e.NodeName != nil {
-				node = *e.NodeName
-			}
+			node := ptr.Deref(e.NodeName, "no node")
 			fmt.Fprintf(&list, "  %s on %s, ready %s, serving %s, terminating %s\n", strings.Join(e.Addresses, " "), node,
 				formatCondition(e.Conditions.Ready), formatCondition(e.Conditions.Serving), formatCondition(e.Conditions.Terminating))
 		}

@@ -218,14 +218,20 @@ func (n *Node) waitForHealthEndpoint(ctx context.Context) error {
 	defer cancel()
 	url := fmt.Sprintf("http://%s/healthz", netip.AddrPortFrom(n.network.Addresses[0], candidate.ProxyHealthPort))
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	return n.pollProxy(ctx, client, url, func(response *http.Response) bool { return response.StatusCode == http.StatusOK })
+}
+
+// pollProxy requests url until it accepts a response, the proxy dies or ctx ends.
+func (n *Node) pollProxy(ctx context.Context, client *http.Client, url string, accept func(*http.Response) bool) error {
 	for {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 		if err != nil {
 			return err
 		}
 		if response, err := client.Do(request); err == nil {
+			accepted := accept(response)
 			response.Body.Close()
-			if response.StatusCode == http.StatusOK {
+			if accepted {
 				return nil
 			}
 		}
@@ -254,26 +260,10 @@ func (n *Node) WaitFirstSync(ctx context.Context) error {
 		})
 		return conn, err
 	}}}
-	for {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/metrics", candidate.ProxyMetricsPort), nil)
-		if err != nil {
-			return err
-		}
-		if response, err := client.Do(request); err == nil {
-			text, err := io.ReadAll(response.Body)
-			response.Body.Close()
-			if err == nil && metricsShowSync(string(text)) {
-				return nil
-			}
-		}
-		select {
-		case <-n.proxy.Done:
-			return fmt.Errorf("%s: %w", n.Name, n.proxy.DiedError())
-		case <-ctx.Done():
-			return fmt.Errorf("wait for kube-proxy on %s: %w; its log ends with: %s", n.Name, context.Cause(ctx), n.proxy.LogTail(3))
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+	return n.pollProxy(ctx, client, fmt.Sprintf("http://127.0.0.1:%d/metrics", candidate.ProxyMetricsPort), func(response *http.Response) bool {
+		text, err := io.ReadAll(response.Body)
+		return err == nil && metricsShowSync(string(text))
+	})
 }
 
 func metricsShowSync(metrics string) bool {

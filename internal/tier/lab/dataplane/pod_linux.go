@@ -284,8 +284,7 @@ func (p *pod) remove(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), insist.Timeout)
 	defer cancel()
-	zero := int64(0)
-	err := insist.Delete(ctx, p.node.cluster.Api.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
+	err := insist.Delete(ctx, p.node.cluster.Api.CoreV1().Pods(p.Namespace), p.Name, *metav1.NewDeleteOptions(0))
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("delete pod %s: %w", p.PodName, err)
 	}

@@ -359,12 +359,8 @@ func (m *moduleInfo) reason() string {
 
 // isUnpublished reports whether the go command's words mean that a version does not exist, as opposed to a network that failed.
 func isUnpublished(reason string) bool {
-	for _, s := range []string{"unknown revision", "404 Not Found", "410 Gone", "no matching versions", "not found", "is not available"} {
-		if strings.Contains(reason, s) {
-			return true
-		}
-	}
-	return false
+	texts := []string{"unknown revision", "404 Not Found", "410 Gone", "no matching versions", "not found", "is not available"}
+	return slices.ContainsFunc(texts, func(s string) bool { return strings.Contains(reason, s) })
 }
 
 // downloadGoMod fetches the module k8s.io/kubernetes and returns its go.mod.

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -31,9 +32,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	request := r.WithContext(ctx)
 	request.Body = body
 	request.RequestURI = r.URL.RequestURI()
-	if request.Host == "" {
-		request.Host = r.URL.Host
-	}
+	request.Host = cmp.Or(request.Host, r.URL.Host)
 	a := &directResponse{header: http.Header{}, headersReady: make(chan struct{}), cancel: cancel}
 	a.stateChanged.L = &a.mu
 	answer := func() {

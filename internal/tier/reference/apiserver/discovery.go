@@ -220,12 +220,8 @@ func (s *Server) serveVersion(w http.ResponseWriter) error {
 }
 
 func isHealthCheck(path string) bool {
-	for _, check := range []string{"/healthz", "/livez", "/readyz"} {
-		if path == check || strings.HasPrefix(path, check+"/") {
-			return true
-		}
-	}
-	return false
+	checks := []string{"/healthz", "/livez", "/readyz"}
+	return slices.ContainsFunc(checks, func(check string) bool { return path == check || strings.HasPrefix(path, check+"/") })
 }
 
 // health answers the health checks. A server that answers at all is healthy: there is nothing that it waits for.

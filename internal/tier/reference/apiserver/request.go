@@ -350,10 +350,7 @@ func (rq *request) fieldManager(manager string) string {
 	if len(clean) > metav1validation.FieldManagerMaxLength {
 		clean = clean[:metav1validation.FieldManagerMaxLength]
 	}
-	if clean == "" {
-		return "unknown"
-	}
-	return clean
+	return cmp.Or(clean, "unknown")
 }
 
 // readBodyTimeout is how long a client may take to send the body of a request; tests shorten it.

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -39,9 +40,7 @@ func statusOf(err error) *metav1.Status {
 	}
 	status := withStatus.Status()
 	status.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
-	if status.Status == "" {
-		status.Status = metav1.StatusFailure
-	}
+	status.Status = cmp.Or(status.Status, metav1.StatusFailure)
 	if status.Code < 400 || status.Code > 599 {
 		status.Code = http.StatusInternalServerError
 	}

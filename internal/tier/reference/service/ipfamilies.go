@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/reference/rule"
@@ -39,10 +40,7 @@ func otherFamily(family corev1.IPFamily) corev1.IPFamily {
 
 // policyOf returns the policy, or "" where none is set.
 func policyOf(svc *corev1.Service) corev1.IPFamilyPolicy {
-	if svc.Spec.IPFamilyPolicy == nil {
-		return ""
-	}
-	return *svc.Spec.IPFamilyPolicy
+	return ptr.Deref(svc.Spec.IPFamilyPolicy, "")
 }
 
 // familiesDecided decides which families the Service gets. Afterwards ipFamilyPolicy is set, and ipFamilies holds exactly the
