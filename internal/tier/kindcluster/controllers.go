@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
-	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 )
 
 // Controllers stops and restarts the kube-controller-manager of a kind cluster. It is not safe for concurrent use.
@@ -22,11 +22,7 @@ done
 // OpenControllers returns the Controllers of a cluster, and restarts a kube-controller-manager that a killed run left suspended. It returns
 // a *candidate.UnavailableError if the cluster has several control-plane nodes.
 func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) {
-	all, err := NewKind(cluster, "").nodes()
-	if err != nil {
-		return nil, err
-	}
-	control, err := nodeutils.ControlPlaneNodes(all)
+	control, err := NewKind(cluster, "").nodesForComponent(nodebinaries.ControllerManager)
 	if err != nil {
 		return nil, err
 	}

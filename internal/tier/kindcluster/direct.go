@@ -8,10 +8,10 @@ import (
 	"os"
 
 	"k8s.io/client-go/tools/clientcmd"
-	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 )
 
 // DirectKubeconfig returns the path of a kubeconfig that reaches the API server at the address of its node. That avoids the
@@ -36,10 +36,7 @@ func (c *Cluster) soleControlPlaneAddress() (netip.Addr, bool) {
 	if !is {
 		return netip.Addr{}, false
 	}
-	all, err := k.nodes()
-	if err == nil {
-		all, err = nodeutils.ControlPlaneNodes(all)
-	}
+	all, err := k.nodesForComponent(nodebinaries.APIServer)
 	if err != nil || len(all) != 1 {
 		return netip.Addr{}, false
 	}

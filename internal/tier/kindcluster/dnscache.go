@@ -5,17 +5,13 @@ import (
 	"regexp"
 	"slices"
 
-	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
+	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 )
 
 // DNSIsUncached reports whether a kind cluster's CoreDNS is known to cache nothing in the cluster domain, as recent versions of
 // kubeadm configure it.
 func DNSIsUncached(ctx context.Context, cluster string) bool {
-	all, err := NewKind(cluster, "").nodes()
-	if err != nil {
-		return false
-	}
-	planes, err := nodeutils.ControlPlaneNodes(all)
+	planes, err := NewKind(cluster, "").nodesForComponent(nodebinaries.APIServer)
 	if err != nil || len(planes) == 0 {
 		return false
 	}

@@ -1,6 +1,7 @@
 package kindcluster
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -43,11 +44,8 @@ var (
 
 // imageThatFailedToPull returns the image that a failed command could not pull, according to its output, or "".
 func imageThatFailedToPull(output string) string {
-	found := pullFailurePattern.FindStringSubmatch(output)
-	for i := 1; i < len(found); i++ {
-		if found[i] != "" {
-			return found[i]
-		}
+	if found := pullFailurePattern.FindStringSubmatch(output); found != nil {
+		return cmp.Or(found[1:]...)
 	}
 	return ""
 }

@@ -196,9 +196,7 @@ func (k *Kind) Destroy(ctx context.Context) error {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			if err == nil {
-				err = ctx.Err()
-			}
+			err = cmp.Or(err, ctx.Err())
 			return fmt.Errorf("%w (try `kind delete cluster --name %s`)", err, k.name)
 		}
 	}

@@ -29,13 +29,7 @@ func deleteLeftoverClusters(dir string) error {
 }
 
 // Commands returns the names of the clusters in dir, a directory from NewFolder, whose teardown command has not succeeded yet.
-func Commands(dir string) (names []string, err error) {
-	records, err := filepath.Glob(filepath.Join(dir, "*"+teardownRecordSuffix))
-	for _, r := range records {
-		names = append(names, strings.TrimSuffix(filepath.Base(r), teardownRecordSuffix))
-	}
-	return names, err
-}
+func Commands(dir string) ([]string, error) { return namesOfFiles(dir, teardownRecordSuffix) }
 
 // runPendingTeardowns runs the teardown command of each cluster that has a teardownRecord in dir.
 func runPendingTeardowns(dir string) error {
@@ -68,7 +62,7 @@ func tearDown(dir, name string) error {
 // Remaining returns the names of the clusters that have files in dir, a directory from NewFolder, and still exist.
 func Remaining(dir string) ([]string, error) {
 	names, err := Commands(dir)
-	made, failed := kindClustersCreatedIn(dir)
+	made, failed := namesOfFiles(dir, configSuffix)
 	if err = errors.Join(err, failed); err != nil || len(made) == 0 {
 		return names, err
 	}
@@ -82,7 +76,7 @@ func Remaining(dir string) ([]string, error) {
 }
 
 func deleteKindClusters(dir string) error {
-	names, err := kindClustersCreatedIn(dir)
+	names, err := namesOfFiles(dir, configSuffix)
 	if err != nil || len(names) == 0 {
 		return err
 	}
@@ -104,11 +98,11 @@ func deleteKindClusters(dir string) error {
 	return errors.Join(errs...)
 }
 
-// kindClustersCreatedIn returns the names of the kind clusters that have a configuration file in dir. A reused cluster has no such file.
-func kindClustersCreatedIn(dir string) (names []string, err error) {
-	files, err := filepath.Glob(filepath.Join(dir, "*"+configSuffix))
+// namesOfFiles returns the clusters that have a file with the suffix in dir. A reused cluster has no configuration file.
+func namesOfFiles(dir, suffix string) (names []string, err error) {
+	files, err := filepath.Glob(filepath.Join(dir, "*"+suffix))
 	for _, f := range files {
-		names = append(names, strings.TrimSuffix(filepath.Base(f), configSuffix))
+		names = append(names, strings.TrimSuffix(filepath.Base(f), suffix))
 	}
 	return names, err
 }

@@ -14,7 +14,7 @@ func TestClustersOfAKilledRunAreKnownByTheirFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	names, err := kindClustersCreatedIn(folder)
+	names, err := namesOfFiles(folder, configSuffix)
 	if want := []string{"conformance-a-1", "conformance-a-2"}; err != nil || !slices.Equal(names, want) {
 		t.Errorf("%v, %v, want %v", names, err, want)
 	}

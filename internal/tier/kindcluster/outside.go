@@ -170,10 +170,8 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	if err := o.copyAgent(ctx, program); err != nil {
 		return err
 	}
-	if _, err := o.engine.Run(ctx, "start", o.name); err != nil {
-		return err
-	}
-	return nil
+	_, err = o.engine.Run(ctx, "start", o.name)
+	return err
 }
 
 // copyAgent puts the program into the container. Docker gets the program as a stream, because Docker's snap package cannot read our temporary directory.

@@ -1,6 +1,7 @@
 package kindcluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -105,7 +106,7 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 	}
 	s.lastPort.Store(firstServerPort - 1)
 	s.pool = apiservers.NewPool(s.poolSize(ctx), func(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
-		server, err := s.start(ctx, r)
+		server, err := s.startWithEtcdPrefix(ctx, r, "", nil)
 		if err != nil {
 			return nil, err // return a nil interface, not one that holds a nil pointer
 		}
@@ -239,18 +240,12 @@ type extraServer struct {
 	stoppedErr error // non-nil once Stop has been called
 }
 
-// start starts a server with the given ranges, and waits until it is usable.
-func (s *Servers) start(ctx context.Context, r apiservers.Ranges) (*extraServer, error) {
-	return s.startWithEtcdPrefix(ctx, r, "", nil)
-}
-
 // startWithEtcdPrefix starts a server on the given etcd prefix, to share another server's data. If prefix is empty, it picks a new prefix.
+// It waits until the server is usable.
 func (s *Servers) startWithEtcdPrefix(ctx context.Context, r apiservers.Ranges, prefix string, gates map[string]bool) (*extraServer, error) {
 	port := s.lastPort.Add(1)
 	v := &extraServer{servers: s, ranges: r, port: port, containerPrefix: fmt.Sprintf("%s%d", s.runPrefix, port), etcdPrefix: prefix, featureGates: gates}
-	if v.etcdPrefix == "" {
-		v.etcdPrefix = "/" + v.containerPrefix
-	}
+	v.etcdPrefix = cmp.Or(v.etcdPrefix, "/"+v.containerPrefix)
 	var err error
 	if v.serverConnection, err = s.connect(v.containerPrefix, port); err == nil {
 		err = v.launch(ctx)
