@@ -1,6 +1,8 @@
 package apiserver
 
 import (
+	"cmp"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
@@ -9,14 +11,12 @@ import (
 )
 
 // endpointsStrategy keeps the deprecated Endpoints objects.
-type endpointsStrategy struct{}
+type endpointsStrategy struct{ noHooks }
 
 func (endpointsStrategy) defaults(_ *Server, obj object) {
 	for _, subset := range obj.(*corev1.Endpoints).Subsets {
 		for i := range subset.Ports {
-			if subset.Ports[i].Protocol == "" {
-				subset.Ports[i].Protocol = corev1.ProtocolTCP
-			}
+			subset.Ports[i].Protocol = cmp.Or(subset.Ports[i].Protocol, corev1.ProtocolTCP)
 		}
 	}
 }
@@ -36,10 +36,6 @@ func (endpointsStrategy) update(_ *Server, obj, old object, _ string, _ bool) (t
 	}
 	return noTransaction{}, refusal(endpoints, e.Name, errs)
 }
-
-func (endpointsStrategy) deleted(*Server, object) {}
-
-func (endpointsStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
 
 // endpointsDeprecated is what every request to Endpoints is told (KEP-4974).
 func endpointsDeprecated(minor int) []string {

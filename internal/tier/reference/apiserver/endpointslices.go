@@ -24,7 +24,7 @@ const (
 )
 
 // endpointSliceStrategy keeps EndpointSlices of any writer.
-type endpointSliceStrategy struct{}
+type endpointSliceStrategy struct{ noHooks }
 
 func (endpointSliceStrategy) defaults(_ *Server, obj object) {
 	ports := obj.(*discoveryv1.EndpointSlice).Ports
@@ -59,8 +59,6 @@ func (endpointSliceStrategy) update(s *Server, obj, old object, _ string, _ bool
 	errs = append(errs, apivalidation.ValidateImmutableField(slice.AddressType, was.AddressType, field.NewPath("addressType"))...)
 	return noTransaction{}, refusal(endpointSlices, slice.Name, sliceValidated.In(s.cluster).Do(errs))
 }
-
-func (endpointSliceStrategy) deleted(*Server, object) {}
 
 func (endpointSliceStrategy) warnings(_ *Server, obj, old object, _ string) []string {
 	if old == nil && obj.(*discoveryv1.EndpointSlice).AddressType == discoveryv1.AddressTypeFQDN {

@@ -9,9 +9,7 @@ import (
 )
 
 // eventStrategy keeps core/v1 Events, so that clients with an event recorder have a place to write to.
-type eventStrategy struct{}
-
-func (eventStrategy) defaults(*Server, object) {}
+type eventStrategy struct{ noHooks }
 
 func (eventStrategy) create(_ *Server, obj object, _ bool) (transaction, error) {
 	event := obj.(*corev1.Event)
@@ -26,10 +24,6 @@ func (eventStrategy) update(_ *Server, obj, old object, _ string, _ bool) (trans
 	event, was := obj.(*corev1.Event), old.(*corev1.Event)
 	return noTransaction{}, refusal(events, event.Name, validateMetadataUpdate(&event.ObjectMeta, &was.ObjectMeta))
 }
-
-func (eventStrategy) deleted(*Server, object) {}
-
-func (eventStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
 
 func eventFields(o object, set fields.Set) {
 	e := o.(*corev1.Event)

@@ -34,9 +34,7 @@ func labelsOfFamily(family string) map[string]string {
 
 // ipAddressStrategy keeps IPAddress objects (KEP-1880). Those of Services come and go with the addresses that the rules give
 // out; those that somebody makes by hand reserve theirs.
-type ipAddressStrategy struct{}
-
-func (ipAddressStrategy) defaults(*Server, object) {}
+type ipAddressStrategy struct{ noHooks }
 
 func (ipAddressStrategy) create(s *Server, obj object, dryRun bool) (transaction, error) {
 	address := obj.(*networkingv1.IPAddress)
@@ -103,8 +101,6 @@ func (ipAddressStrategy) deleted(s *Server, obj object) {
 	s.rules.Load().Unreserve(ip)
 	s.collectServiceCIDRs()
 }
-
-func (ipAddressStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
 
 // StoreIPAddress creates an IPAddress by the same rules as a request does, and takes ownership of it. The error is a Status.
 func (s *Server) StoreIPAddress(address *networkingv1.IPAddress) error {

@@ -15,15 +15,12 @@ import (
 
 // namespaceStrategy keeps namespaces. Deleting one empties it: what a real cluster leaves to the namespace controller of
 // kube-controller-manager happens here as part of the request.
-type namespaceStrategy struct{}
+type namespaceStrategy struct{ noHooks }
 
 func (namespaceStrategy) defaults(_ *Server, obj object) {
 	ns := obj.(*corev1.Namespace)
 	if ns.Name != "" {
-		if ns.Labels == nil {
-			ns.Labels = map[string]string{}
-		}
-		ns.Labels[corev1.LabelMetadataName] = ns.Name
+		metav1.SetMetaDataLabel(&ns.ObjectMeta, corev1.LabelMetadataName, ns.Name)
 	}
 	ns.Status.Phase = cmp.Or(ns.Status.Phase, corev1.NamespaceActive)
 }
@@ -35,10 +32,7 @@ func (namespaceStrategy) create(_ *Server, obj object, _ bool) (transaction, err
 		ns.Spec.Finalizers = append(ns.Spec.Finalizers, corev1.FinalizerKubernetes)
 	}
 	if ns.Name != "" { // generated after the defaults
-		if ns.Labels == nil {
-			ns.Labels = map[string]string{}
-		}
-		ns.Labels[corev1.LabelMetadataName] = ns.Name
+		metav1.SetMetaDataLabel(&ns.ObjectMeta, corev1.LabelMetadataName, ns.Name)
 	}
 	errs := validateMetadata(namespaces, &ns.ObjectMeta, apivalidation.ValidateNamespaceName)
 	errs = append(errs, validateNamespaceFinalizers(ns)...)
@@ -67,10 +61,6 @@ func (namespaceStrategy) update(_ *Server, obj, old object, subresource string, 
 	return noTransaction{}, refusal(namespaces, ns.Name, errs)
 }
 
-func (namespaceStrategy) deleted(*Server, object) {}
-
-func (namespaceStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
-
 func validateNamespaceFinalizers(ns *corev1.Namespace) (errs field.ErrorList) {
 	for i, f := range ns.Spec.Finalizers {
 		if f != corev1.FinalizerKubernetes {
@@ -92,7 +82,6 @@ func mayDeleteNamespace(name string) error {
 // emptyNamespace deletes everything in a namespace that is being deleted, without grace periods, and then the namespace.
 // Objects with finalizers stay, and the namespace with them, until the finalizers go.
 func (s *Server) emptyNamespace(name string) {
-	atOnce := int64(0)
 	for _, res := range resources {
 		if !res.namespaced {
 			continue
@@ -100,7 +89,7 @@ func (s *Server) emptyNamespace(name string) {
 		entries, _ := s.store.list(res, name)
 		for _, e := range entries {
 			// An object that is gone already is what is wanted.
-			_, _, _ = s.delete(res, name, e.stored.GetName(), &metav1.DeleteOptions{GracePeriodSeconds: &atOnce})
+			_, _, _ = s.delete(res, name, e.stored.GetName(), metav1.NewDeleteOptions(0))
 		}
 	}
 	s.finishNamespace(name)

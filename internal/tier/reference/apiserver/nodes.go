@@ -10,9 +10,7 @@ import (
 )
 
 // nodeStrategy keeps nodes as objects; nobody runs on them.
-type nodeStrategy struct{}
-
-func (nodeStrategy) defaults(*Server, object) {}
+type nodeStrategy struct{ noHooks }
 
 func (nodeStrategy) create(_ *Server, obj object, _ bool) (transaction, error) {
 	node := obj.(*corev1.Node)
@@ -30,10 +28,6 @@ func (nodeStrategy) update(_ *Server, obj, old object, subresource string, _ boo
 	errs := validateMetadataUpdate(&node.ObjectMeta, &was.ObjectMeta)
 	return noTransaction{}, refusal(nodes, node.Name, append(errs, validateNodeAddresses(node)...))
 }
-
-func (nodeStrategy) deleted(*Server, object) {}
-
-func (nodeStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
 
 func validateNodeAddresses(node *corev1.Node) (errs field.ErrorList) {
 	seen := map[corev1.NodeAddress]bool{}

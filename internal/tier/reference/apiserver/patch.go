@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -183,7 +182,7 @@ func (p *patcher) jsonPatch(old object) (object, error) {
 	if err != nil {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("error decoding patch: %v", err))
 	}
-	original, err := p.document(old)
+	original, err := runtime.Encode(codecs().json, old)
 	if err != nil {
 		return nil, err
 	}
@@ -231,7 +230,7 @@ func (p *patcher) mergePatch(old object) (object, error) {
 	if patch == nil {
 		return nil, apierrors.NewBadRequest("error decoding patch: null is not an object")
 	}
-	original, err := p.document(old)
+	original, err := runtime.Encode(codecs().json, old)
 	if err != nil {
 		return nil, err
 	}
@@ -240,15 +239,6 @@ func (p *patcher) mergePatch(old object) (object, error) {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	return p.decodeDocument(patched, strict)
-}
-
-// document is the stored object as JSON.
-func (p *patcher) document(old object) ([]byte, error) {
-	var b bytes.Buffer
-	if err := codecs().json.Encode(old, &b); err != nil {
-		return nil, err
-	}
-	return b.Bytes(), nil
 }
 
 // decodeDocument reads a patched document. The client's patch is to blame for what cannot be read.

@@ -11,7 +11,7 @@ import (
 )
 
 // podStrategy keeps pods as objects; none of them runs.
-type podStrategy struct{}
+type podStrategy struct{ noHooks }
 
 func (podStrategy) defaults(_ *Server, obj object) {
 	spec := &obj.(*corev1.Pod).Spec
@@ -87,10 +87,6 @@ func (podStrategy) update(_ *Server, obj, old object, subresource string, _ bool
 	}
 	return noTransaction{}, refusal(pods, pod.Name, errs)
 }
-
-func (podStrategy) deleted(*Server, object) {}
-
-func (podStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
 
 // podGracePeriod is how many seconds a pod gets to end: none if it has not been given to a node or has ended already.
 func podGracePeriod(pod *corev1.Pod, asked *int64) int64 {

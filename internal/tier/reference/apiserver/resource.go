@@ -46,6 +46,13 @@ type strategy interface {
 	warnings(s *Server, obj, old object, subresource string) []string
 }
 
+// noHooks is embedded in a strategy that has nothing to default, to release or to warn of.
+type noHooks struct{}
+
+func (noHooks) defaults(*Server, object)                          {}
+func (noHooks) deleted(*Server, object)                           {}
+func (noHooks) warnings(*Server, object, object, string) []string { return nil }
+
 // resource describes one served resource. Descriptions are shared by all servers and never change.
 type resource struct {
 	index              int // position in resources and in the tables of a store

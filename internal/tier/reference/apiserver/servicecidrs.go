@@ -24,9 +24,7 @@ const serviceCIDRFinalizer = "networking.k8s.io/service-cidr-finalizer"
 
 // serviceCIDRStrategy keeps the objects that ranges are made of (KEP-1880). The controller that makes them ready and, when
 // they are deleted, waits for their addresses runs inline.
-type serviceCIDRStrategy struct{}
-
-func (serviceCIDRStrategy) defaults(*Server, object) {}
+type serviceCIDRStrategy struct{ noHooks }
 
 func (serviceCIDRStrategy) create(s *Server, obj object, dryRun bool) (transaction, error) {
 	cidr := obj.(*networkingv1.ServiceCIDR)
@@ -74,8 +72,6 @@ func (serviceCIDRStrategy) deleted(s *Server, obj object) {
 		defaultRestored.In(s.cluster).Do(s)
 	}
 }
-
-func (serviceCIDRStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
 
 // rangeTransaction makes a range of a ServiceCIDR once it is stored.
 type rangeTransaction struct {
