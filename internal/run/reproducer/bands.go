@@ -1,11 +1,13 @@
 package reproducer
 
 import (
+	"fmt"
 	"net/http"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 )
@@ -96,3 +98,16 @@ func (p *plan) expectBands(correct []*runResponses, n int, message string) bool 
 }
 
 var rangeWordsPattern = regexp.MustCompile(`band|usable|range|CIDR|first \d+ allocated`)
+
+// bandCommands returns the commands that test the values of one response. Neighbors in the same band share one, since each starts kubectl.
+func bandCommands(bands []band) (commands []string) {
+	var paths []string
+	for i, b := range bands {
+		paths = append(paths, b.path)
+		if i+1 == len(bands) || bands[i+1].first != b.first || bands[i+1].last != b.last {
+			commands = append(commands, fmt.Sprintf("expect_between %s %s %s || bug", shellQuote(strings.Join(paths, " ")), b.first, b.last))
+			paths = nil
+		}
+	}
+	return commands
+}

@@ -129,13 +129,16 @@ sortable() {
   for part in ${1/::/$gap}; do printf %5s "$part"; done
 }
 
-# expect_between JSONPATH FIRST LAST tests an address or a node port in the last response.
+# expect_between 'JSONPATH...' FIRST LAST tests addresses or node ports in the last response.
 expect_between() {
-  local seen
-  seen=$(field "$1")
-  findings="expected: $1 between $2 and $3"$'\n'"observed: '$seen'"$'\n'
-  seen=$(sortable "$seen")
-  ! [[ $seen < $(sortable "$2") || $seen > $(sortable "$3") ]]
+  local next='},{.body' path seen values first last
+  values=$(field "${1// /$next}"), first=$(sortable "$2") last=$(sortable "$3") # one call of kubectl reads them all
+  for path in $1; do
+    seen=${values%%,*} values=${values#*,}
+    findings="expected: $path between $2 and $3"$'\n'"observed: '$seen'"$'\n'
+    seen=$(sortable "$seen")
+    ! [[ $seen < $first || $seen > $last ]] || return
+  done
 }
 
 need_test_cluster() { [ "${DISPOSABLE-}" = yes ] || unfit "this script is for test clusters, because $1; set DISPOSABLE=yes to run it"; }

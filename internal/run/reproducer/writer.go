@@ -236,9 +236,7 @@ func (w *scriptWriter) requestCommands(s *step) (lines []string) {
 	for _, v := range w.variablesToCapture(s) {
 		add("capture %s %s", w.variableName(v), shellQuote(v.path))
 	}
-	for _, b := range s.bands {
-		add("expect_between %s %s %s || bug", shellQuote(b.path), b.first, b.last)
-	}
+	lines = append(lines, bandCommands(s.bands)...)
 	if len(s.expectedConditions) == 0 {
 		if wait > 0 && q.Method == http.MethodGet {
 			add("pause %d # the check waited for this object to change", min(wait, 5))
