@@ -59,3 +59,13 @@ func TestAFailureThatNeedsOnePortNumberNamesIt(t *testing.T) {
 		t.Error(stdout)
 	}
 }
+
+func TestAFailedControlNamesItsOwnRequirement(t *testing.T) {
+	t.Parallel()
+	for fault, want := range map[string]spec.ID{"hints-not-close": spec.ProxyTrafficDistributionSameZone, "hints-field-first": spec.ProxyTopologyModeFirst} {
+		r, _ := runOnReference(t, "--fault", fault, "--focus", "proxy-topology-mode-first-1")
+		if failed := violatedRequirements(r); len(failed) != 1 || failed[0] != want {
+			t.Errorf("%s: %v failed, want %s", fault, failed, want)
+		}
+	}
+}

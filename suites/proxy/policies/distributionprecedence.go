@@ -63,18 +63,23 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 				}
 				return zones
 			}
-			kit.ExpectSlices(ctx, net, by, "a Service with only trafficDistribution is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(hints(found)).To(Equal(1), "zone hints")
-			})
+			check.Deciding(func() {
+				kit.ExpectSlices(ctx, net, by, "a Service with only trafficDistribution is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
+					g.Expect(hints(found)).To(Equal(1), "zone hints")
+				})
+			}, spec.ProxyTrafficDistributionSameZone)
 			kit.ExpectSlices(ctx, net, alone, "a Service with only the topology annotation is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
 				if hints(found) > 0 {
 					check.Abort("the annotation alone adds a hint to a single endpoint, so its hints cannot be distinguished from those of trafficDistribution")
 				}
 			})
-			kit.ExpectSlices(ctx, net, both, "a Service with both trafficDistribution and the annotation is created, with too few endpoints for CPU-proportional hints", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
-				g.Expect(hints(found)).To(BeZero(), "zone hints")
-			})
-		})
+			const step = "a Service with both trafficDistribution and the annotation is created, with too few endpoints for CPU-proportional hints"
+			check.Deciding(func() {
+				kit.ExpectSlices(ctx, net, both, step, func(g Gomega, found []discoveryv1.EndpointSlice) {
+					g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
+					g.Expect(hints(found)).To(BeZero(), "zone hints")
+				})
+			}, spec.ProxyTopologyModeFirst)
+		}, check.MayFail(spec.ProxyTrafficDistributionSameZone))
 })
