@@ -150,7 +150,7 @@ func (v *scriptVerifier) runScript(ctx context.Context, dir string, flags []stri
 	}()
 	script := exec.CommandContext(ctx, "bash", filepath.Join(dir, "reproduce.sh"))
 	script.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig, "DISPOSABLE=yes", "MAX_WAIT=1") // the reference applies changes at once
-	script.Cancel = func() error { return script.Process.Signal(os.Interrupt) } // so that it stops its kubectl proxy
+	script.Cancel = func() error { return script.Process.Signal(os.Interrupt) }                 // so that it stops its kubectl proxy
 	script.WaitDelay = time.Minute
 	verdict, err := script.Output()
 	if ctx.Err() != nil {
