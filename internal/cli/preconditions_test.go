@@ -84,3 +84,11 @@ func TestABrokenPreconditionThatIsSkippedLeavesTheCheckInconclusive(t *testing.T
 		t.Errorf("exit code %d, and failed requirements %v", r.ExitCode(), failed)
 	}
 }
+
+func TestRequiredLabelsAreNoChangeByADryRun(t *testing.T) {
+	t.Parallel()
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/24"})
+	if stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments("run --object-label team=net --focus api-dry-run-delete")...); code != 0 {
+		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
+	}
+}

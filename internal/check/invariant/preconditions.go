@@ -108,12 +108,14 @@ func (d *DryRun) EndIfStored(code int, shown *corev1.Service) {
 
 func (d *DryRun) endIfChanged(breaks ...spec.ID) {
 	ginkgo.GinkgoHelper()
-	switch now := d.read(); {
-	case d.stateOf(d.name).begunWriteCount != d.before.begunWriteCount+1: // the check has sent another write meanwhile
+	now := d.read()
+	// The Service of the Reading lacks the labels of --object-label, so compare what the monitor itself has seen.
+	switch after := d.stateOf(d.name); {
+	case after.begunWriteCount != d.before.begunWriteCount+1: // the check has sent another write meanwhile
 	case now.Code == http.StatusNotFound:
 		d.fail(now, Violation{Breaks: breaks, Expected: "it still exists"})
-	case now.Service != nil:
-		for _, change := range writes.Rewritten(d.before.stored, now.Service, breaks...) {
+	case now.Service != nil && after.stored != nil:
+		for _, change := range writes.Rewritten(d.before.stored, after.stored, breaks...) {
 			d.fail(now, violationOf(now.Service, change))
 		}
 	}
