@@ -35,6 +35,7 @@ type casePoller struct {
 	// elapsed is how long the wait had lasted when the current poll began. hasTestedFirewall limits the early firewall test to one per wait.
 	elapsed           time.Duration
 	hasTestedFirewall bool
+	abandoned         bool // the wait ends without a result
 	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll that went beyond prechecks.
 	sent                   []Case
 	outcomes, fullOutcomes [][]candidate.Outcome
@@ -79,7 +80,8 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 }
 
 // awaitUnless sends the cases until they all pass, the time limit expires, or the predicate known returns true. It returns the last outcomes. On
-// failure, the result failed holds all the cases as last sent, even those that passed. Both slices are nil if Case.superseded ended the wait.
+// failure, the result failed holds all the cases as last sent, even those that passed. Both slices are nil if the wait was abandoned,
+// because of Case.superseded or an optional path that is not served.
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.noteExpectation(what, cases)
@@ -97,10 +99,10 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	if len(cases) > manyCasesThreshold {
 		p.stages = make([]pollStage, len(cases))
 	}
-	begun, superseded := false, false
+	begun := false
 	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.newTimeoutExtender(ctx, what), Replicas: 2}
 	w.Confirm = func(samples int) bool {
-		return within == 0 || superseded || p.confirm(ctx, samples) && p.confirmRelapsedCases(ctx)
+		return within == 0 || p.abandoned || p.confirm(ctx, samples) && p.confirmRelapsedCases(ctx)
 	}
 	if known != nil {
 		w.Known = func() bool { return known(p.sent, p.outcomes) }
@@ -112,13 +114,13 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 		if !decisive && p.isAnyNodeLagging != nil && clock.Elapsed() < fullPollDue && p.isAnyNodeLagging() {
 			return false
 		}
-		superseded, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
+		p.abandoned, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
 		p.elapsed = clock.Elapsed()
 		defer func() { fullPollDue = clock.Elapsed() + fullPollInterval }()
-		return superseded || p.poll(ctx, decisive)
+		return p.abandoned || p.poll(ctx, decisive) || p.abandoned
 	})
 	switch {
-	case superseded:
+	case p.abandoned:
 		return nil, nil, r
 	case !r.Met:
 		return p.outcomes, p.sent, r
@@ -142,6 +144,7 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 		if len(unmet) > 0 && !decisive {
 			p.timedOutPrechecks = silent
 			p.verifyNoFirewallEarly(ctx)
+			p.abandoned = p.findsUnservedPathEarly(ctx, unmet)
 			p.setLaggingNodeTest(unmet, func(some []int) []int { _, still := p.sendPrechecks(ctx, some); return still })
 			return false
 		}

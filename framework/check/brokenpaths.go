@@ -158,7 +158,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 		pods = append(pods, backendOn(n.otherNode(Host(n.Node(0)))))
 	}
 	answered := AnsweredBy(pods...)
-	client, services := n.ClientPod(ctx, n.Node(0)), map[trafficPath]plainService{}
+	client, services := n.anyClientPod(ctx, n.Node(0)), map[trafficPath]plainService{}
 	serviceFor := func(p trafficPath) plainService {
 		p.client = ""
 		if _, ok := services[p]; !ok {

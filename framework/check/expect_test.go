@@ -83,7 +83,9 @@ func newScriptedCandidate() *scriptedCandidate {
 			if len(s.nextClusterIPs) > 0 {
 				ip, s.nextClusterIPs = s.nextClusterIPs[0], s.nextClusterIPs[1:]
 			}
-			_ = json.NewEncoder(w).Encode(map[string]any{"kind": "Service", "apiVersion": "v1", "spec": map[string]any{"clusterIP": ip}})
+			var sent corev1.Service
+			_ = json.NewDecoder(r.Body).Decode(&sent)
+			_ = json.NewEncoder(w).Encode(map[string]any{"kind": "Service", "apiVersion": "v1", "spec": map[string]any{"clusterIP": ip, "ports": sent.Spec.Ports}})
 			return
 		}
 		if strings.HasSuffix(r.URL.Path, "/endpointslices") {
@@ -691,7 +693,7 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 					}
 					rest = after
 				}
-				if file, _, _ := strings.Cut(f.Failure.Location, ":"); !slices.Contains([]string{"check/await_test.go", "check/expect_test.go", "check/findings_test.go", "check/firewall_test.go", "check/lookup_test.go", "check/pace_test.go", "check/repeats_test.go", "check/published_test.go", "check/startup_test.go", "check/controllers_test.go", "check/controlpod_test.go", "check/timeline_test.go"}, file) {
+				if file, _, _ := strings.Cut(f.Failure.Location, ":"); !slices.Contains([]string{"check/await_test.go", "check/expect_test.go", "check/findings_test.go", "check/firewall_test.go", "check/lookup_test.go", "check/optionalpaths_test.go", "check/pace_test.go", "check/repeats_test.go", "check/published_test.go", "check/startup_test.go", "check/controllers_test.go", "check/controlpod_test.go", "check/timeline_test.go"}, file) {
 					t.Errorf("the demand is said to stand at %s", f.Failure.Location)
 				}
 			}

@@ -62,6 +62,7 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane) *Network {
 		pathWorks: map[trafficPath]bool{}, proxyStartups: map[string]proxyStartup{},
 	}
 	n.topology.Plane = plane
+	shareUnservedPaths()
 	n.controls = control.New(controlNetwork{n}, &n.topology, &cp.description)
 	return n
 }

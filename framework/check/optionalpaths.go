@@ -65,6 +65,34 @@ func (p trafficPath) optionalRequirement() spec.ID {
 	return optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]
 }
 
+func (p trafficPath) key() string { return fmt.Sprint(p) }
+
+// isNeverServed reports whether the optional path has not worked even for a plain Service.
+func (p trafficPath) isNeverServed() bool {
+	_, never := harness.Learned().UnservedPaths.Load(p.key())
+	return never
+}
+
+// shareUnservedPaths tells all workers of the paths with these keys, and learns of those that other workers have found.
+func shareUnservedPaths(keys ...string) {
+	for _, key := range append(state.Share(harness.Lessons{UnservedPaths: keys}).UnservedPaths, keys...) {
+		harness.Learned().UnservedPaths.Store(key, true)
+	}
+}
+
+// findsUnservedPathEarly tries the optional paths of the unmet cases after a tenth of the time limit, and reports whether one is not served.
+// The wait is then abandoned, and repeated without that path.
+func (p *casePoller) findsUnservedPathEarly(ctx context.Context, unmet []int) (found bool) {
+	ginkgo.GinkgoHelper()
+	for _, i := range unmet {
+		if path, optional := p.optionalPath(&p.cases[i]); optional && !p.cases[i].Aside && p.elapsed >= p.timeLimit/10 {
+			p.tryOptionalPaths(ctx, path)
+			found = found || p.unservedPathOmission(&p.cases[i]) != nil
+		}
+	}
+	return found
+}
+
 // unservedPathOmission returns why case c is left out if it is on an optional path that has not answered, and otherwise nil.
 func (n *Network) unservedPathOmission(c *Case) *result.Omission {
 	if hostAccessIsMissing() && n.needsHostAccess(c) && !slices.Contains(state.UnderTest(), spec.ProxyHostAccessDeclared) {
@@ -74,8 +102,7 @@ func (n *Network) unservedPathOmission(c *Case) *result.Omission {
 	if !optional {
 		return nil
 	}
-	_, never := harness.Learned().UnservedPaths.Load(p)
-	if _, inThisCheck := n.partlyServedPaths.Load(p); !never && !inThisCheck {
+	if _, inThisCheck := n.partlyServedPaths.Load(p); !p.isNeverServed() && !inThisCheck {
 		return nil
 	}
 	why := unservedPathOmissions[p.destinationKind]
@@ -89,6 +116,9 @@ func (n *Network) unservedPathOmission(c *Case) *result.Omission {
 // repeats the assertion, which skips that path. Otherwise it removes those cases from s, failed and outcomes, which have the same order.
 func (n *Network) leaveOutUnserved(ctx context.Context, what string, waited wait.Result, s *caseSelection, failed *[]Case, outcomes *[][]candidate.Outcome) (repeat bool) {
 	ginkgo.GinkgoHelper()
+	if *outcomes == nil { // the wait was abandoned
+		return slices.ContainsFunc(s.cases, func(c Case) bool { return n.unservedPathOmission(&c) != nil })
+	}
 	var unmet, unserved []int
 	for i, seen := range *outcomes {
 		c := &s.cases[i]
@@ -109,15 +139,13 @@ func (n *Network) leaveOutUnserved(ctx context.Context, what string, waited wait
 			continue
 		}
 		if !slices.ContainsFunc(seen, isAnsweredByPod) {
-			if _, tried := n.triedOptionalPaths.LoadOrStore(p, true); !tried {
-				n.tryOptionalPaths(ctx, p)
-			}
+			n.tryOptionalPaths(ctx, p)
 		}
 		// A failure that is no MUST keeps its requirement, unless a load balancer might have answered. Generated checks,
 		// which set ToExternalIP, find out the requirement only later.
 		mayKeep := p.optionalRequirement() != "" && !c.ToExternalIP &&
 			!slices.ContainsFunc(requirementsBlamedFor(c), func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
-		if _, never := harness.Learned().UnservedPaths.Load(p); never || !c.Want.Silent && !mayKeep {
+		if p.isNeverServed() || !c.Want.Silent && !mayKeep {
 			unserved = append(unserved, i)
 		}
 	}
@@ -158,8 +186,13 @@ func (n *Network) notePartlyServed(what string, waited wait.Result, one []Case, 
 
 // tryOptionalPaths tests the failed path with a plain Service, along with the untried paths to the same kind of address. Client and
 // backend share a node, and the client must reach the cluster IP, so that no other bug is mistaken for an unserved path.
+// A check tries each path at most once, and none that another check has found to be unserved.
 func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	ginkgo.GinkgoHelper()
+	shareUnservedPaths()
+	if _, tried := n.triedOptionalPaths.LoadOrStore(failed, true); tried || failed.isNeverServed() {
+		return
+	}
 	defer n.log.Aside()()
 	// Generated checks may be using every external address, so share an address, on a port that those checks never use.
 	addresses := slices.Clone(n.plane.ExternalAddresses())
@@ -191,7 +224,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	n.CreateSlice(ctx, n.Slice(svc, pod))
 
 	var controls, trials []Case
-	for _, from := range []candidate.Client{n.ClientPod(ctx, pod.Node), Host(pod.Node)} {
+	for _, from := range []candidate.Client{n.anyClientPod(ctx, pod.Node), Host(pod.Node)} {
 		for _, port := range svc.Spec.Ports {
 			c := Case{Aside: true, From: from, To: to, ToExternalIP: external, ToLoadBalancerIP: !external, Protocol: port.Protocol, Want: AnsweredBy(pod)}
 			p, _ := n.optionalPath(&c)
@@ -212,7 +245,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 		case !controls[i].Want.Met(reached[i]): // not even the cluster IP answers, so the path is not what is broken
 			n.partlyServedPaths.Store(p, true)
 		default:
-			harness.Learned().UnservedPaths.Store(p, true)
+			shareUnservedPaths(p.key())
 			Record("optional path", "a %s does not reach a plain Service through %s over %s", p.client, p.destinationKind, p.protocol)
 		}
 	}
@@ -258,7 +291,7 @@ func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, out
 		pods = append(pods, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(i), AnyName: true}))
 	}
 	svc := n.createPlainService(ctx, trafficPath{protocol: corev1.ProtocolTCP}, pods)
-	control := Case{Aside: true, From: n.ClientPod(ctx, n.Node(0)), To: ServiceAddress(svc.Service, plainPort), Want: AnsweredByEach(pods...)}
+	control := Case{Aside: true, From: n.anyClientPod(ctx, n.Node(0)), To: ServiceAddress(svc.Service, plainPort), Want: AnsweredByEach(pods...)}
 	trial := control
 	trial.From = Host(n.Node(0))
 	const what = "a plain Service is created"

@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/check/topology"
 	"github.com/service-conformance/conformance/internal/result/history"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -40,15 +42,16 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 		bound = baselineWaitFactor*within - forStartup
 	}
 	defer n.log.Aside()()
-	name := n.Name("pace")
-	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.otherNode(Host(lagging[0])), Labels: map[string]string{"app": name}, AnyName: true})
+	name, pod := n.Name("pace"), n.baselinePod(ctx, n.otherNode(Host(lagging[0])))
 	clients := make([]candidate.Client, len(lagging)) // use pods, because not every implementation serves the host network
 	for i, node := range lagging {
-		clients[i] = n.ClientPod(ctx, node)
+		clients[i] = n.anyClientPod(ctx, node)
 	}
 	clock, stop := n.clock(ctx)
 	defer stop()
-	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
+	svc := Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort)))
+	svc.Spec.Selector = pod.Labels
+	svc = n.Expose(ctx, svc)
 	address, err := netip.ParseAddr(svc.Spec.ClusterIP)
 	if err != nil {
 		Abort("cannot measure baseline programming latency: Service %s has cluster IP %q", name, svc.Spec.ClusterIP)
@@ -80,6 +83,16 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 			strings.Join(pending, ", "), bound.Seconds())
 	}
 	return 0
+}
+
+// baselinePod returns the backend of the check's baseline Services. The first call starts it on the given node.
+func (n *Network) baselinePod(ctx context.Context, node string) candidate.Pod {
+	ginkgo.GinkgoHelper()
+	labels := map[string]string{"app": "pace"}
+	if pod, found := n.topology.FindPod(func(p *topology.Pod) bool { return maps.Equal(p.Labels, labels) }); found {
+		return pod.Pod
+	}
+	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("pace")}, Node: node, Labels: labels, AnyName: true})
 }
 
 // plainPort is the port of the minimal Services that are created to diagnose a failure.

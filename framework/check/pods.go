@@ -81,10 +81,16 @@ func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidat
 	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !harness.Admission().Restricts(environment.NoHostNetwork) && !hostAccessIsMissing() {
 		return client
 	}
-	if pod, found := n.topology.FindPod(func(p *topology.Pod) bool { return p.Node == client.Node && p.Shared }); found {
+	return n.anyClientPod(ctx, client.Node)
+}
+
+// anyClientPod is like ClientPod, but prefers a pod that the check already uses, because pods are slow to start.
+func (n *Network) anyClientPod(ctx context.Context, node string) candidate.Client {
+	ginkgo.GinkgoHelper()
+	if pod, found := n.topology.FindPod(func(p *topology.Pod) bool { return p.Node == node && p.Shared }); found {
 		return FromPod(pod.Pod)
 	}
-	return n.ClientPod(ctx, client.Node)
+	return n.ClientPod(ctx, node)
 }
 
 // SetReady makes the pod ready or unready. A terminating pod must have been started with an explicit name, so that it is not from the shared pool.

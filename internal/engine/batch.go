@@ -134,7 +134,7 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 // timeout if each probe that still fails shows a known deviation or repeats an earlier failure.
 func (st *Stage) awaitTrials(ctx context.Context, what string, trials []probeTrial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	failed := st.alreadyFailedMusts()
+	failed := st.alreadyFailed(st.failedRequirements...)
 	repeats := func(id spec.ID) bool { return failed.repeats(id) || st.isTolerated(id) }
 	mayBeKnown := func(id spec.ID) bool { return repeats(id) || state.KnownToBreak(id) || state.KnownBug(id, bug.Facts{}) }
 	if !slices.ContainsFunc(trials, func(t probeTrial) bool { return !t.isControl && slices.ContainsFunc(t.requirements, mayBeKnown) }) {

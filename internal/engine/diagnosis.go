@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/progress"
 	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
@@ -69,9 +70,6 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) f
 		if i < 0 {
 			named := shrinkAndAssign(f)
 			i, causes = len(causes), append(causes, &failureCause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
-			if facts := named.reportedCase.Facts; bug.Level(facts.Breaks) > bug.Level(f.reportedCase.Facts.Breaks) { // shrinking met a worse bug
-				causes[i].failedProbes = []bug.Facts{facts}
-			}
 		}
 		causes[i].failedProbes = bug.Add(causes[i].failedProbes, f.reportedCase.Facts)
 	}
@@ -119,11 +117,11 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 		}
 	}
 	if canSync && st.env.AwaitIngress == nil && !st.isReplaying { // do not shrink if each attempt would provision a load balancer
-		d.deadline = st.now().Add(shrinkTimePerCheck)
+		d.deadline = st.now().Add(harness.ShrinkTime(shrinkTimePerCheck))
 		all = d.retestWithoutAffinity(ctx, all)
 	}
 	slices.SortStableFunc(all, func(a, b finding) int {
-		return cmp.Or(b.requirementLevel()-a.requirementLevel(), a.phaseIndex()-b.phaseIndex(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
+		return cmp.Or(a.rank()-b.rank(), a.phaseIndex()-b.phaseIndex(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
 	})
 	for _, c := range mergeCauses(groupByCause(all, st.runsHistories, func(f finding) finding { return d.shrinkAndAssign(ctx, f) })) {
 		c.reportedCase.Shrunk = !slices.Contains(c.failedProbes, c.reportedCase.Facts)

@@ -28,6 +28,7 @@ type finding struct {
 	passingVariants []scenario.Scenario // the slightly smaller scenarios that passed during shrinking
 	notes           []string
 	unanswered      bool // no request of the probe got a response
+	hurried         bool // the probe repeated an earlier failure, and so had only a part of the time limit
 	// dependsOnPinnedBackend is set if the failure depends on which backend session affinity happened to choose.
 	dependsOnPinnedBackend bool
 	reduction              naming.Reduction // how far the scenario was shrunk
@@ -45,6 +46,14 @@ func (f *finding) phaseIndex() int {
 		return 1
 	}
 	return 0
+}
+
+// rank returns a sort key that puts hurried findings after the others of their level, because they may only show that a proxy is slow.
+func (f *finding) rank() int {
+	if f.hurried {
+		return 1 - 2*f.requirementLevel()
+	}
+	return -2 * f.requirementLevel()
 }
 
 func (st *Stage) requirementChooser() *naming.Check {

@@ -13,29 +13,29 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failedMustIDs lists the MUST requirements that other checks have failed. A repeated failure needs no long wait and no shrinking.
-type failedMustIDs []spec.ID
+// failedIDs lists the requirements that have already failed. A repeated failure needs no long wait and no shrinking.
+type failedIDs []spec.ID
 
-// alreadyFailedMusts returns the MUSTs that have failed so far. It returns nil with real load balancers, which may fail those MUSTs for new reasons.
-func (st *Stage) alreadyFailedMusts() failedMustIDs {
+// alreadyFailed is state.AlreadyFailed. It returns nil with real load balancers, which may fail those requirements for new reasons.
+func (st *Stage) alreadyFailed(inThisCheck ...spec.ID) failedIDs {
 	if st.env.AwaitIngress != nil {
 		return nil
 	}
-	return state.AlreadyFailed()
+	return state.AlreadyFailed(inThisCheck...)
 }
 
 // genericRequirements can be broken by many unrelated bugs: no backend responds on a cluster IP, or traffic fails on an IP that
 // several Services share. Only shrinking shows which setting is at fault.
 var genericRequirements = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared}
 
-// repeats reports whether another check has already failed requirement id. It returns false for a known deviation, and for
+// repeats reports whether requirement id has already failed. It returns false for a known deviation, and for
 // genericRequirements, which rerunWithoutTriggers handles.
-func (failed failedMustIDs) repeats(id spec.ID) bool {
+func (failed failedIDs) repeats(id spec.ID) bool {
 	return slices.Contains(failed, id) && !slices.Contains(genericRequirements, id) && !state.KnownToBreak(id)
 }
 
 func (d *diagnosis) isRepeat(f *finding) bool {
-	return !f.isControl && d.alreadyFailedMusts().repeats(f.requirement)
+	return !f.isControl && d.alreadyFailed().repeats(f.requirement)
 }
 
 // shareTrigger publishes the settings that provoke a fully shrunk finding, so that later findings of any check can be compared with them.
@@ -58,7 +58,7 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 	if !d.triggersApply() || f.dependsOnPinnedBackend { // if the failure depends on the pinned backend, a rerun could pass by chance
 		return f
 	}
-	failed := d.alreadyFailedMusts()
+	failed := d.alreadyFailed()
 	for i, t := range slices.Concat(d.triggers, state.SharedTriggers()) {
 		// Use a trigger only if its requirement has the same level (MUST or SHOULD) as f.requirement, or is a MUST that has certainly failed.
 		level, certain := spec.Default().Get(t.Requirement).Level, i < len(d.triggers) || slices.Contains(failed, t.Requirement)
@@ -67,7 +67,7 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 			continue
 		}
 		variants := scenario.WithoutTrigger(f.scenario, t.Traits, d.isWorthTrying)
-		if len(variants) == 0 || len(variants) > d.maxBatchSize() {
+		if len(variants) == 0 || len(variants) > d.maxBatchSize() || !d.now().Before(d.deadline) {
 			continue
 		}
 		skippedProbes := d.tally.skippedProbes

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAFailureOnASharedAddressIsReducedEvenIfSharingHasFailed(t *testing.T) {
-	failed := failedMustIDs{spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerSourceRanges}
+	failed := failedIDs{spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerSourceRanges}
 	for broken, want := range map[spec.ID]bool{spec.ProxyLoadBalancerAddressShared: false, spec.ProxyLoadBalancerSourceRanges: true} {
 		if got := failed.repeats(broken); got != want {
 			t.Errorf("%s repeats: %t, want %t", broken, got, want)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ type checkJob struct {
 	faults  string
 	body    func(context.Context, *Stage)
 	want    int // the exit code
+	failed  func() []spec.ID
 	run     report.Run
 	results []result.Result
 }
@@ -89,6 +91,21 @@ func portStealingBody(count int, deleted bool) func(context.Context, *Stage) {
 	}
 }
 
+// repeatingBody returns a check body that fails one requirement twice and then another. It notes which of the three waits were shortened.
+func repeatingBody(hurried *[]bool) func(context.Context, *Stage) {
+	return func(ctx context.Context, st *Stage) {
+		sticky := scenarioWithService(scenario.Service{Affinity: true})
+		all := []scenario.Scenario{sticky, scenario.Clone(sticky), scenarioWithService(scenario.Service{InternalLocal: true, Distribution: "PreferClose"})}
+		st.prepareEnvironment(ctx, all)
+		var findings []finding
+		for i := range all {
+			found := st.runWithPortRetries(ctx, all[i:i+1], true)
+			*hurried, findings = append(*hurried, len(found) > 0 && found[0].hurried), append(findings, found...)
+		}
+		st.reportVerdict(ctx, all, len(all), 0, findings)
+	}
+}
+
 // Ginkgo can run specs only once per process, so this one test runs all jobs.
 func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 	jobs := map[string]*checkJob{
@@ -112,6 +129,11 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 			jobs[fmt.Sprintf("%s, %d rounds", faults, rounds)] = &checkJob{faults: faults, body: shuffledScenariosBody(rounds), want: want}
 		}
 	}
+	var hurried []bool
+	jobs["a repeated failure"] = &checkJob{
+		body: repeatingBody(&hurried), faults: "no-affinity internal-local-with-distribution-unserved", want: report.ExitNonConformant,
+		failed: func() []spec.ID { return nil },
+	}
 	var turns []runner.Turn
 	for name, j := range jobs {
 		ginkgo.Describe(name, func() {
@@ -128,7 +150,7 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 		t.Cleanup(func() { _ = implementation.Close(context.Background()) })
 		j.run = report.Run{Candidate: implementation.Describe(), Seed: 1, Planned: 1}
 		turns = append(turns, runner.Turn{Only: map[string]bool{checkid.Name(spec.ProxyEveryWay, name): true}, Options: runner.Options{
-			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e result.Event) {
+			Candidate: implementation, RunID: "test", Seed: 1, Failed: j.failed, Sink: func(e result.Event) {
 				if e.Result != nil {
 					j.results = append(j.results, *e.Result)
 				}
@@ -140,6 +162,9 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 		if got := report.Build(j.run, j.results).ExitCode(); got != j.want || len(j.results) == 0 {
 			t.Errorf("%s: exit code %d, want %d: %+v", name, got, j.want, j.results)
 		}
+	}
+	if !slices.Equal(hurried, []bool{false, true, false}) {
+		t.Errorf("the shortened waits are %v, but only the second failure is a repeat", hurried)
 	}
 	for _, r := range jobs["only leaked ports"].results {
 		if got := r.Outcomes[0].Reason; got != verdict.Precondition {

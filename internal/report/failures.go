@@ -144,11 +144,18 @@ func (c *CheckVerdict) focusPattern() string {
 // BreaksMust reports whether the check failed a MUST requirement without a known deviation, which means that the run cannot pass.
 func (c *CheckVerdict) BreaksMust() bool { return len(c.BrokenMusts()) > 0 }
 
-// BrokenMusts returns the MUST requirements that the check failed without a known deviation.
-func (c *CheckVerdict) BrokenMusts() []spec.ID {
+// Broken returns the requirements that the check failed without a known deviation.
+func (c *CheckVerdict) Broken() []spec.ID {
 	return slices.DeleteFunc(slices.Clone(c.Requirements), func(id spec.ID) bool {
+		return c.KnownDeviation != nil || c.For(id).KnownDeviation != nil || c.VerdictOn(id) != result.NonConformant
+	})
+}
+
+// BrokenMusts returns the MUSTs among Broken.
+func (c *CheckVerdict) BrokenMusts() []spec.ID {
+	return slices.DeleteFunc(c.Broken(), func(id spec.ID) bool {
 		r := spec.Default().Get(id)
-		return c.KnownDeviation != nil || r == nil || r.Level != spec.Must || c.For(id).KnownDeviation != nil || c.VerdictOn(id) != result.NonConformant
+		return r == nil || r.Level != spec.Must
 	})
 }
 

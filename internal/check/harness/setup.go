@@ -54,12 +54,13 @@ type Setup struct {
 	Priorities map[string]int
 	// KnownBugs are the known deviations that are in force.
 	KnownBugs []bug.Known
-	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
+	// Failed returns the requirements that the run has failed so far, without an excuse. A further failure of one gets less
 	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.
 	Failed func() []spec.ID
-	// Triggers adds to those that the checks of the run have found, and returns them all. Nil shares none. Its Go type is not a
-	// stable API.
-	Triggers func(add []verdict.Trigger) []verdict.Trigger
+	// Share adds to what the checks of the run have found out, and returns it all. Nil shares nothing. Its Go type is not a stable API.
+	Share func(add Lessons) Lessons
+	// Focused says that the user chose the checks, and so would rather wait for a fully shrunk failure.
+	Focused bool
 	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
 	Context context.Context
 	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.
@@ -95,6 +96,14 @@ type Memory struct {
 	Violations sync.Map
 	// GivenIPs has the cluster IPs that checks were given to request.
 	GivenIPs sync.Map
+}
+
+// Lessons are what a check has found out that spares the checks of other workers a wait.
+type Lessons struct {
+	// Triggers are the smallest settings known to cause each failure.
+	Triggers []verdict.Trigger
+	// UnservedPaths are keys of Memory.UnservedPaths.
+	UnservedPaths []string
 }
 
 // Learned returns the memory of the active run.
@@ -154,6 +163,15 @@ func Bounded(within time.Duration) time.Duration {
 		return Active.MaxWait
 	}
 	return within
+}
+
+// ShrinkTime returns how long one check may spend on shrinking its failures, at most full. It gets a minute where other checks wait for
+// its worker. A focused run, such as the printed rerun, and a search shrink fully.
+func ShrinkTime(full time.Duration) time.Duration {
+	if Active.Focused || Active.Explore > 0 || OnVirtualClock() {
+		return full
+	}
+	return min(full, time.Minute)
 }
 
 // Seeded returns a source of random numbers that depends only on the run's seed and the text.

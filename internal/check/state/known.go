@@ -46,20 +46,26 @@ func OnlyKnownFailures(cases ...verdict.Case) bool {
 	return !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool { return !KnownBug(current.declared.Requirements[0], f) })
 }
 
-// AlreadyFailed returns the MUST requirements that other checks of the run have failed so far, apart from known deviations.
-func AlreadyFailed() []spec.ID {
+// AlreadyFailed returns the requirements that need no full wait any more: those that other checks of the run have failed so far, apart
+// from known deviations, and the given ones, which the running check has failed.
+func AlreadyFailed(inThisCheck ...spec.ID) []spec.ID {
 	if harness.Active.Failed == nil {
 		return nil
 	}
-	return harness.Active.Failed()
+	return append(harness.Active.Failed(), inThisCheck...)
+}
+
+// Share adds to what the checks of the run have found out, and returns it all.
+func Share(add harness.Lessons) harness.Lessons {
+	if harness.Active.Share == nil {
+		return harness.Lessons{}
+	}
+	return harness.Active.Share(add)
 }
 
 // SharedTriggers extends and returns the run-wide list of triggers: minimal Service settings known to cause a failure.
 func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
-	if harness.Active.Triggers == nil {
-		return nil
-	}
-	return harness.Active.Triggers(add)
+	return Share(harness.Lessons{Triggers: add}).Triggers
 }
 
 // MayStopAtKnownFailure reports whether a wait may end early: the check must be known to fail its only requirement, be past setup, and use the default limit.

@@ -115,6 +115,7 @@ type runner struct {
 	subsetsRun            map[[3]string]bool // the cases that runSubsets has run, keyed by kind, change and verb
 	competingRequestCount int                // the number of requests sent for a value that another Service holds or has released
 	otherNamespace        string             // the namespace for competing Services that have the same name as the Service under test
+	shrinkTimeSpent       time.Duration      // on all failures of the check so far
 	// search is set if the check searches at random. withoutNodePorts keeps it from using node ports.
 	search           *searching.Search
 	withoutNodePorts bool

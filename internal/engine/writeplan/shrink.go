@@ -2,10 +2,12 @@ package writeplan
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/invariant"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -79,7 +81,9 @@ const (
 // shrink reports the new violations of run t, each with the simplest sequence of writes that shows it. It returns the simplest
 // run that showed a reported bug, including a bug reported earlier, or nil if there is no such run.
 func (r *runner) shrink(ctx context.Context, t *experimentRun) *experimentRun {
-	left, deadline := maxShrinkVariants, time.Now().Add(maxShrinkTime)
+	began := time.Now()
+	defer func() { r.shrinkTimeSpent += time.Since(began) }()
+	left, deadline := maxShrinkVariants, began.Add(min(maxShrinkTime, harness.ShrinkTime(math.MaxInt64)-r.shrinkTimeSpent))
 	if len(t.newViolations) > 0 && t.experiment.isComposed() && len(r.runExperiment(ctx, t.experiment, false).newViolations) == 0 {
 		left = 0 // the failure does not repeat, so a passing variant would prove nothing
 	}

@@ -19,7 +19,7 @@ type Order struct {
 	Seed int64
 	// ExpectedToFail names the checks with known deviations. If they send traffic, they are slow, because they wait for a timeout.
 	ExpectedToFail []string
-	// FirstPass names the checks that start before all others, in order of priority.
+	// FirstPass names the checks that start before the others, in order of priority.
 	FirstPass []string
 }
 
@@ -38,8 +38,16 @@ type checkQueue struct {
 // Priorities maps the key of each item to its start priority, for check.Setup.Priorities.
 func (o Order) Priorities(items []Item) map[string]int {
 	priorities := map[string]int{}
+	var work time.Duration
+	for _, item := range items {
+		work += item.Alone
+	}
+	// A check that watches sessions for minutes needs little CPU. In a short run it would end last, unless it starts with the first pass.
+	startsFirst := func(i Item) bool {
+		return slices.Contains(o.FirstPass, i.Name) || i.Traffic && i.Alone > max(longCheckDuration, work/time.Duration(3*max(1, o.Workers)))
+	}
 	for _, first := range []bool{true, false} {
-		o.simulate(o.groupIntoQueues(slices.DeleteFunc(slices.Clone(items), func(i Item) bool { return slices.Contains(o.FirstPass, i.Name) != first })), priorities)
+		o.simulate(o.groupIntoQueues(slices.DeleteFunc(slices.Clone(items), func(i Item) bool { return startsFirst(i) != first })), priorities)
 	}
 	for _, item := range items {
 		if item.Serial {

@@ -40,7 +40,7 @@ type execution struct {
 	milestones       milestones.Log
 	results          []result.Result
 	interimResults   []result.Result // the latest result of each search that is still running
-	failedMusts      []spec.ID       // failed MUST requirements, except known deviations
+	failed           []spec.ID       // failed requirements, except known deviations
 	failedComponents []report.EndedProgram
 	leakedResources  environment.Residue // resources leaked in the workers' in-process copies of the implementation
 	saveErr          error               // errors from saving results
@@ -83,7 +83,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
 	if !run.Candidate.Simulated() { // only on real clusters: the reference fails without waiting, and its results must not depend on check order
-		o.Failed = e.failedMustsSoFar
+		o.Failed = e.failedSoFar
 	}
 	if t.Scheduled {
 		e.schedule = newRunSchedule(p.Selection, &run)
@@ -243,16 +243,16 @@ func (e *execution) publishVerdict(w io.Writer, verdict *report.CheckVerdict) {
 	if e.OnVerdict != nil {
 		e.OnVerdict(verdict)
 	}
-	e.failedMusts = append(e.failedMusts, verdict.BrokenMusts()...)
+	e.failed = append(e.failed, verdict.Broken()...)
 	if e.FailFast && verdict.Effect == result.NonConformant {
 		e.stop(ErrFailFast)
 	}
 }
 
-func (e *execution) failedMustsSoFar() []spec.ID {
+func (e *execution) failedSoFar() []spec.ID {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.Compact(slices.Sorted(slices.Values(e.failedMusts)))
+	return slices.Compact(slices.Sorted(slices.Values(e.failed)))
 }
 
 func (e *execution) startMonitors(ctx context.Context, monitors []Monitor) (stop func()) {

@@ -18,8 +18,8 @@ type Turn struct {
 	Take func() bool
 }
 
-// InTurn tests several implementations in this process, one after another, until all are done or ctx ends. It uses only Selection, Candidate, RunID, Version
-// and Sink from each turn's Options, and Seed from the first turn. Call it at most once per process, and never together with Run.
+// InTurn tests several implementations in this process, one after another, until all are done or ctx ends. It uses only Selection, Candidate, RunID, Version,
+// Failed and Sink from each turn's Options, and Seed from the first turn. Call it at most once per process, and never together with Run.
 func InTurn(ctx context.Context, turns []Turn) {
 	silence()
 	suite, reporter := ginkgo.GinkgoConfiguration()
@@ -27,7 +27,7 @@ func InTurn(ctx context.Context, turns []Turn) {
 	setups := make([]harness.Setup, len(turns))
 	for i, t := range turns {
 		s := t.setup(t.Candidate, t.Sink, t.RunID, t.Version)
-		s.Context, s.Take = ctx, t.Take
+		s.Context, s.Take, s.Failed = ctx, t.Take, t.Failed
 		if t.Only != nil {
 			s.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
 				return t.Only[result.DisplayName(d.Name, serviceCIDR)]

@@ -34,7 +34,7 @@ func runParallel(ctx context.Context, o Options) error {
 		return o.runOnFailure(running, c.Check, c.Namespace, c.Access)
 	}
 	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives,
-		Batch: o.batch, Round: o.round, AskFailed: o.Failed != nil, failed: o.Failed, triggers: o.triggers, onFailure: onFailure},
+		Batch: o.batch, Round: o.round, AskFailed: o.Failed != nil, failed: o.Failed, lessons: o.lessons, onFailure: onFailure},
 		func(raw json.RawMessage) { decodeEvent(raw, o.Sink) })
 	if err != nil {
 		return fmt.Errorf("start the server for parallel workers: %w", err)

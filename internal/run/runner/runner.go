@@ -113,9 +113,9 @@ type Options struct {
 	Attempts map[string][]verdict.Attempt
 	// First are checks, by check.DisplayName, that finish before any other starts. It needs a binary that is a worker (Work).
 	First []string
-	// Failed is that of check.Setup. If it is set, the checks also share the triggers of their failures.
-	Failed   func() []spec.ID
-	triggers *triggers
+	// Failed is that of check.Setup. If it is set, the checks also share what they find out.
+	Failed  func() []spec.ID
+	lessons *lessons
 	// OnFailureOutput receives the output of Selection.OnFailure in place of standard error. It must be safe for concurrent use.
 	OnFailureOutput io.Writer
 	// Sink receives the events of the run, one at a time.
@@ -266,7 +266,7 @@ func (s *Selection) setup(c candidate.Candidate, sink result.Sink, runID, versio
 		RunID: runID, Version: version, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
 	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
-	setup.Explore, setup.Replay = s.Explore, s.Replay
+	setup.Explore, setup.Replay, setup.Focused = s.Explore, s.Replay, len(s.Focus) > 0
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d harness.Declaration, serviceCIDR string) bool {
 			if s.Done[result.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == harness.OwnRange {
@@ -335,7 +335,7 @@ func Run(ctx context.Context, o Options) error {
 	if o.RunID == "" {
 		o.RunID = NewRunID()
 	}
-	o.triggers = &triggers{}
+	o.lessons = &lessons{}
 	open := &gate{sink: o.Sink}
 	o.Sink = open.pass
 	defer open.close()
@@ -455,7 +455,7 @@ func runHere(ctx context.Context, o *Options, take func() bool) {
 	setup := o.setup(o.Candidate, o.Sink, o.RunID, o.Version)
 	setup.Context, setup.Requests, setup.Take, setup.Failed = ctx, o.Requests, take, o.Failed
 	if o.Failed != nil {
-		setup.Triggers = o.triggers.share
+		setup.Share = o.lessons.share
 	}
 	if o.OnFailure != "" {
 		setup.OnFailure = o.runOnFailure
@@ -521,7 +521,7 @@ type settings struct {
 	// AskFailed says that Options.Failed is set.
 	AskFailed bool `json:"askFailed,omitempty"`
 	failed    func() []spec.ID
-	triggers  *triggers
+	lessons   *lessons
 	onFailure func(context.Context, remote.FailedCheck) string
 }
 

@@ -60,7 +60,7 @@ func Work() int {
 	setup := s.Selection.setup(client, sink, s.RunID, s.Version)
 	setup.Context, setup.Round = ctx, s.Round
 	if s.AskFailed {
-		setup.Failed, setup.Triggers = client.Failed, triggersThrough(client)
+		setup.Failed, setup.Share = client.Failed, shareThrough(client)
 	}
 	if s.Selection.OnFailure != "" {
 		setup.OnFailure = client.OnFailure

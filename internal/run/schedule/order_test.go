@@ -2,9 +2,11 @@ package schedule
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
@@ -50,6 +52,22 @@ func TestTheOrderKeepsWorkersBusyAndStartsEachServerOnce(t *testing.T) {
 			if best := work / time.Duration(workers); took > best*11/10 || starts >= len(servers) {
 				t.Errorf("%s, seed %d: %s for %s of work, and %d starts of %d servers", u.ServiceCIDR(), seed, took, best, starts, len(servers)-1)
 			}
+		}
+	}
+}
+
+func TestALongWatchStartsWithTheFirstPassOnlyIfItWouldEndLast(t *testing.T) {
+	item := func(name string, alone time.Duration) durations.Item {
+		return durations.Item{Declaration: &harness.Declaration{Name: name, Traffic: true}, Alone: alone}
+	}
+	for others, wantFirst := range map[int]bool{100: true, 1000: false} {
+		items := []durations.Item{item("first", time.Second), item("watch", 200*time.Second)}
+		for i := range others {
+			items = append(items, item(strconv.Itoa(i), 20*time.Second))
+		}
+		priorities := durations.Order{Workers: 8, FirstPass: []string{"first"}}.Priorities(items)
+		if got := priorities["watch"] > priorities["first"]; got != wantFirst {
+			t.Errorf("beside %d other checks, the watch starts first: %t", others, got)
 		}
 	}
 }

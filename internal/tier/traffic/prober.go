@@ -79,7 +79,7 @@ type connection struct {
 
 func newConnection() *connection { return &connection{attemptLock: make(chan struct{}, 1)} }
 
-// Send makes the probe's attempts one after another, from sockets in the namespace, and returns one outcome per attempt. local
+// Send makes the probe's attempts in order, from sockets in the namespace, and returns one outcome per attempt. local
 // is the source address; the kernel chooses one if it is invalid. If the context ends, the remaining attempts are Broken.
 //
 // Once the connection named in probe.Connection has been reset, every further attempt on it has the result Reset. An attempt reconnects
@@ -91,29 +91,34 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 	admitted := p.acquireSlot(probe.Timeout)
 	defer admitted.releaseUnlessExpired()
 	outcomes := make([]candidate.Outcome, max(1, probe.Count))
+	series := requestSeries{probe: &probe}
 	for i := range outcomes {
-		o := &outcomes[i]
 		if i > 0 && probe.Interval > 0 {
 			sleep(ctx, time.Until(outcomes[i-1].Start.Add(probe.Interval)))
 		} else if i > 0 {
 			admitted.renew()
 		}
-		o.Start = time.Now()
-		err := p.sendAttempt(ctx, in, &probe, source, o)
-		o.Duration = time.Since(o.Start)
-		o.Result = classifyError(err)
-		if o.Result != candidate.Answered {
-			*o = candidate.Outcome{Result: o.Result, Start: o.Start, Duration: o.Duration, Stranger: o.Stranger}
-		}
-		var netErr networkError
-		switch {
-		case o.Result == candidate.Broken:
-			o.Error = err.Error()
-		case o.Result == candidate.Unreachable && errors.As(err, &netErr):
-			o.Error, o.AtConnect = netErr.errno.Error(), errors.As(err, &connectError{})
-		}
+		series.run(&outcomes[i], func() { outcomes[i] = p.outcomeOfAttempt(ctx, in, &probe, source) })
 	}
+	series.pending.Wait()
 	return outcomes
+}
+
+func (p *Prober) outcomeOfAttempt(ctx context.Context, in Namespace, probe *candidate.Probe, source netip.AddrPort) candidate.Outcome {
+	o := candidate.Outcome{Start: time.Now()}
+	err := p.sendAttempt(ctx, in, probe, source, &o)
+	o.Duration, o.Result = time.Since(o.Start), classifyError(err)
+	if o.Result != candidate.Answered {
+		o = candidate.Outcome{Result: o.Result, Start: o.Start, Duration: o.Duration, Stranger: o.Stranger}
+	}
+	var netErr networkError
+	switch {
+	case o.Result == candidate.Broken:
+		o.Error = err.Error()
+	case o.Result == candidate.Unreachable && errors.As(err, &netErr):
+		o.Error, o.AtConnect = netErr.errno.Error(), errors.As(err, &connectError{})
+	}
+	return o
 }
 
 func sleep(ctx context.Context, d time.Duration) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract/remote"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -15,20 +16,23 @@ type candidateStub struct{ candidate.Candidate }
 
 func (candidateStub) Describe() candidate.Description { return candidate.Description{} }
 
-func TestAWorkerSeesTheTriggersOfAnother(t *testing.T) {
-	server, err := remote.Serve(candidateStub{}, settings{triggers: &triggers{}}, func(json.RawMessage) {})
+func TestAWorkerSeesTheLessonsOfAnother(t *testing.T) {
+	server, err := remote.Serve(candidateStub{}, settings{lessons: &lessons{}}, func(json.RawMessage) {})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	want := []verdict.Trigger{{Requirement: spec.ProxyEveryWay, Traits: []string{"port.number=443"}, Unanswered: true}}
-	for _, add := range [][]verdict.Trigger{want, nil} {
+	want := harness.Lessons{
+		Triggers:      []verdict.Trigger{{Requirement: spec.ProxyEveryWay, Traits: []string{"port.number=443"}, Unanswered: true}},
+		UnservedPaths: []string{"pod to external IP"},
+	}
+	for _, add := range []harness.Lessons{want, {}} {
 		worker, err := remote.Dial(server.URL())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := triggersThrough(worker)(add); !reflect.DeepEqual(got, want) {
-			t.Errorf("after adding %v, the triggers are %v", add, got)
+		if got := shareThrough(worker)(add); !reflect.DeepEqual(got, want) {
+			t.Errorf("after adding %v, the lessons are %v", add, got)
 		}
 	}
 }

@@ -1,0 +1,49 @@
+//go:build linux
+
+package traffic
+
+import (
+	"sync"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// If a proxy drops the traffic for some of its endpoints, a probe would spend minutes on one timeout after another. So once a probe
+// has been answered and has lost lossesBeforeOverlap requests, it waits for only a part of each timeout before it sends the next request.
+// Every request still gets its whole timeout.
+const (
+	lossesBeforeOverlap = 3
+	overlapFactor       = 20
+)
+
+// requestSeries runs the requests of one probe.
+type requestSeries struct {
+	probe    *candidate.Probe
+	answered bool
+	losses   int
+	pending  sync.WaitGroup
+}
+
+// run calls send, which fills in o, and returns when the next request may start.
+func (s *requestSeries) run(o *candidate.Outcome, send func()) {
+	p := s.probe
+	independent := p.Connection == "" && p.SourcePort == 0 && p.Interval == 0 && p.Payload == 0 && p.Wire == ""
+	if !independent || !s.answered || s.losses < lossesBeforeOverlap {
+		send()
+		s.answered = s.answered || o.Result == candidate.Answered
+		if o.Result == candidate.Dropped && !o.Stranger { // a backend that accepts connections and responds late is overloaded
+			s.losses++
+		}
+		return
+	}
+	done := make(chan struct{})
+	s.pending.Go(func() {
+		defer close(done)
+		send()
+	})
+	select {
+	case <-done:
+	case <-time.After(p.Timeout / overlapFactor):
+	}
+}
