@@ -77,7 +77,9 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		}
 		batch := d.runCandidates(ctx, candidates, copies, func(what string, trials []probeTrial) (observations []check.Observation) {
 			for range 2 { // try twice, because the EndpointSlice controllers may not have acted before the first sync
-				minimal = minimal && d.awaitProxySync(ctx, d.controlFamilies)
+				if minimal = minimal && d.now().Before(deadline) && d.awaitProxySync(ctx, d.controlFamilies); !minimal {
+					return make([]check.Observation, len(trials))
+				}
 				if found.dependsOnPinnedBackend {
 					d.makeFirstConnections(ctx, trials)
 				}
