@@ -58,6 +58,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	}
 	st.unrelatedTraffic.endBatch() // stop probing unrelated open connections, because they need not survive the idle periods
 	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand(), Limit: st.sessionWatchLimit}
+	w.AnyTimeout = st.search != nil && st.net.Simulated()
 	w.Connect = func(due []int) (backends []string) {
 		progress.Count(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
 		var probes []candidate.Probe

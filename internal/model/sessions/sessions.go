@@ -16,6 +16,8 @@ import (
 const (
 	// Budget is how long Watch.Run may take. It is enough for a timeout of 180 seconds.
 	Budget = 190 * time.Second
+	// virtualBudget is the Budget of a session on a virtual clock, in multiples of its timeout. A timeout of six seconds gets as many on any clock.
+	virtualBudget = 32
 	// maxFalseAlarmProbability bounds the probability that Watch.Run reports a session as Stuck although it does expire.
 	maxFalseAlarmProbability = 1e-9
 	// Tolerance is the timing error to allow, because a proxy may count only whole seconds.
@@ -48,6 +50,7 @@ type Session struct {
 	Held    int
 	Expired bool
 
+	budget time.Duration // how long the session may be watched
 	// beganAt is a lower bound for the time of the session's first connection, and lastUsedAt is an upper bound for the time of its last.
 	beganAt, lastUsedAt time.Duration
 	dueAt               time.Duration // time of the next connection; 0 once finished
@@ -60,7 +63,7 @@ type Session struct {
 
 // holdTestDelay returns when to test that the client keeps its backend, counted from the first connection, because a proxy need not reset its timer.
 func (s *Session) holdTestDelay() time.Duration {
-	return min(s.Timeout*9/10, s.Timeout-3*time.Second, Budget)
+	return min(s.Timeout*9/10, s.Timeout-3*time.Second, s.budget)
 }
 
 func (s *Session) expiryTestDelay() time.Duration {
@@ -77,6 +80,8 @@ type Watch struct {
 	Random  *rand.Rand
 	// Limit, if it is set and shorter than Budget, takes its place. The connections that would come later are not made.
 	Limit time.Duration
+	// AnyTimeout lets long timeouts expire too, however far beyond Budget. It needs a virtual clock.
+	AnyTimeout bool
 
 	// previousFirstBackend maps each Session.Pool to the backend of the client that connected first in the previous round.
 	previousFirstBackend map[any]string
@@ -88,17 +93,20 @@ func (w *Watch) Run(all []Session) {
 	w.previousFirstBackend = map[any]string{}
 	first := w.connect(all, order)
 	start, paths := w.Now(), map[any]int{}
-	end := start + min(Budget, cmp.Or(w.Limit, Budget))
+	endOf := func(s *Session) time.Duration { return start + min(s.budget, cmp.Or(w.Limit, s.budget)) }
 	for _, i := range order {
 		s := &all[i]
-		s.Backend = first[i]
-		s.lastUsedAt, s.holdOnly, s.expireOnly = start, s.expiryTestDelay() > Budget, s.holdTestDelay() <= 0
-		if !s.holdOnly && s.holdTestDelay()+s.expiryTestDelay() > Budget {
+		s.Backend, s.budget = first[i], Budget
+		if w.AnyTimeout {
+			s.budget = max(Budget, virtualBudget*s.Timeout)
+		}
+		s.lastUsedAt, s.holdOnly, s.expireOnly = start, s.expiryTestDelay() > s.budget, s.holdTestDelay() <= 0
+		if !s.holdOnly && s.holdTestDelay()+s.expiryTestDelay() > s.budget {
 			s.holdOnly = paths[s.Groups[0]]%4 == 0
 			s.expireOnly = !s.holdOnly
 			paths[s.Groups[0]]++
 		}
-		s.scheduleNextConnection(end, true)
+		s.scheduleNextConnection(endOf(s), true)
 	}
 	groups := groupsOf(all)
 	for due := w.awaitDueSessions(all); len(due) > 0; due = w.awaitDueSessions(all) {
@@ -107,7 +115,7 @@ func (w *Watch) Run(all []Session) {
 		after := w.Now()
 		shared := map[any]bool{}
 		for _, i := range due {
-			all[i].scheduleNextConnection(end, all[i].recordConnection(backends[i], before, after))
+			all[i].scheduleNextConnection(endOf(&all[i]), all[i].recordConnection(backends[i], before, after))
 			shared[all[i].Pool] = shared[all[i].Pool] || all[i].Expired
 		}
 		for i := range all {

@@ -12,6 +12,7 @@ import (
 type fakeProxy struct {
 	timeoutFactor, lossRate float64
 	fixedTimer, roundRobin  bool
+	virtualClock            bool
 	maxLatency              time.Duration
 }
 
@@ -47,6 +48,7 @@ func (p fakeProxy) watch(seed uint64, timeout time.Duration, clients, backends i
 		}
 		return answers
 	}}
+	w.AnyTimeout = p.virtualClock
 	w.Run(all)
 	for _, s := range all {
 		for counter, counts := range map[*int]bool{&held: s.Held > 0, &expired: s.Expired, &early: s.MovedTo != "", &stuck: s.Stuck} {
@@ -103,6 +105,18 @@ func TestRoundRobinPassesIfAnotherClientTakesTurnsInBetween(t *testing.T) {
 		w.Run(all)
 		if slices.ContainsFunc(all, func(s Session) bool { return s.Stuck }) {
 			t.Fatalf("seed %d: %+v", seed, all)
+		}
+	}
+}
+
+func TestAVirtualClockTestsBothSidesOfALongTimeout(t *testing.T) {
+	for seed := range uint64(100) {
+		for _, p := range []fakeProxy{{timeoutFactor: 1}, {timeoutFactor: 1, roundRobin: true}, {timeoutFactor: 0.8}, {timeoutFactor: 1.2}} {
+			p.virtualClock = true
+			_, expired, early, stuck := p.watch(seed, 24*time.Hour, 12, 3)
+			if (early > 0) != (p.timeoutFactor < 1) || (stuck > 0) != (p.timeoutFactor > 1) || p.timeoutFactor == 1 && expired == 0 {
+				t.Fatalf("%+v, seed %d: %d expired, %d early, %d stuck", p, seed, expired, early, stuck)
+			}
 		}
 	}
 }
