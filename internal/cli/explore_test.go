@@ -263,6 +263,8 @@ func TestExploringReachesEdgeValuesAndClosedHealthPorts(t *testing.T) {
 		"--suite allocation --fault app-protocol-lower-case":      spec.APIAppProtocolSyntax,
 		"--suite allocation --fault cluster-ips-contradiction":    spec.APIClusterIPsFirst,
 		"--suite proxy --fault health-check-port-kept-by-deleted": spec.ProxyHealthCheckPortCloses,
+		"--suite allocation --fault chosen-both-refused":          spec.APIClusterIPsChosen,
+		"--suite proxy --fault affinity-timeout-change-ignored":   spec.ProxyAffinityTimeout,
 	} {
 		expectExitAndOutput(t, t.TempDir(), 1, "FAILED  "+string(id), strings.Fields("run --seed 1 --explore 10m --fail-fast "+arguments)...)
 	}

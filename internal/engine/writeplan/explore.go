@@ -40,12 +40,13 @@ func Exploring(dualStack bool) []any {
 type explorer struct {
 	*runner
 	avoided triggersByViolation
+	drawn   plan.Drawn
 	// leaks counts the known leaks of node ports (true) and of cluster IPs (false).
 	leaks map[bool]int
 }
 
 func explore(ctx context.Context, cp *check.ControlPlane) {
-	e := &explorer{runner: newRunner(cp), avoided: triggersByViolation{}, leaks: map[bool]int{}}
+	e := &explorer{runner: newRunner(cp), avoided: triggersByViolation{}, drawn: plan.Drawn{}, leaks: map[bool]int{}}
 	e.search = searching.Begin(cp)
 	e.search.Run(func(data []byte) bool {
 		steps, err := plan.ParseHistory(data)
@@ -82,12 +83,14 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 // drawStep prefers a step that makes new combinations, and counts it as tried once it has been sent.
 func (e *explorer) drawStep(services [plan.HistoryServices]*corev1.Service) (plan.Step, func()) {
 	step, c := novelty.Prefer(&e.search.Seen, func() (plan.Step, novelty.Case) {
-		step := plan.RandomStep(e.search.Random, services)
+		step := plan.RandomStep(e.search.Random, services, e.drawn)
 		for e.avoided.matchesStep(step) {
-			step = plan.RandomStep(e.search.Random, services)
+			e.drawn.Add(step)
+			step = plan.RandomStep(e.search.Random, services, e.drawn)
 		}
 		return step, step.Describe(services[step.Service])
 	})
+	e.drawn.Add(step)
 	return step, func() { e.search.Seen.Add(c) }
 }
 

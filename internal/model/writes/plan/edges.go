@@ -50,6 +50,20 @@ var invalidEdgeChanges = slices.Concat([]*Change{
 
 	invalidCreate("clusterIPs", "another address in clusterIPs than in clusterIP", spec.APIClusterIPsFirst, hasClusterIP, requestClusterIP,
 		func(s *corev1.Service, e *Env) { s.Spec.ClusterIPs = []string{e.IP("other", e.family(s, 0))} }),
+	invalidCreate("clusterIPs", "clusterIPs and no clusterIP", spec.APIClusterIPsFirst, hasClusterIP, requestClusterIPs(0),
+		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIP = "" })),
+	invalidCreate("clusterIPs", "None after an address", spec.APIClusterIPsValues, hasClusterIP, preferDualStack, requestClusterIPs(0),
+		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIPs = append(s.ClusterIPs, corev1.ClusterIPNone) })),
+	invalidCreate("clusterIPs", "a cluster IP that is not of its IP family", spec.APIClusterIPsMatchFamilies, hasClusterIP,
+		setSingleStack, setFamilies(0), requestClusterIP, setFamilies(1)).requiringDualStack(),
+	invalidCreate("clusterIP", "a cluster IP of a family that the cluster lacks", spec.APIClusterIPOutOfRange, hasClusterIP,
+		func(s *corev1.Service, e *Env) {
+			s.Spec.ClusterIP, s.Spec.IPFamilies = documentationIPs[e.Families[1]], nil
+		}).requiringSingleStack(),
+	invalidCreate("ipFamilyPolicy", "two cluster IPs and no ipFamilyPolicy", spec.APIClusterIPsPolicy, hasClusterIP,
+		omitFamilyPolicy, requestClusterIPs(0, 1)).requiringDualStack(),
+	invalidCreate("ipFamilyPolicy", "two IP families and no ipFamilyPolicy", spec.APIIPFamiliesPolicy, hasClusterIP,
+		omitFamilyPolicy, setFamilies(0, 1)).requiringDualStack(),
 	invalidCreate("clusterIPs", "an address after None", spec.APIClusterIPsValues, isHeadless, preferDualStack,
 		func(s *corev1.Service, e *Env) {
 			s.Spec.ClusterIPs = []string{corev1.ClusterIPNone, e.IP(New, e.family(s, 0))}
@@ -69,11 +83,32 @@ var invalidEdgeChanges = slices.Concat([]*Change{
 		func(s *corev1.Service, e *Env) { s.Spec.IPFamilies = []corev1.IPFamily{e.family(s, 1)} }).withVerbs(nonMergingVerbs...).requiringDualStack(),
 })
 
-// dryRunChanges are invalid, and sent only as dry runs, because a cloud would provision a load balancer if they were stored.
+// dryRunChanges are sent only as dry runs. If they were stored, a cloud would provision a load balancer, or later changes would break a second rule.
 var dryRunChanges = []*Change{
+	newChange("remove the name of the only port", ids(spec.APIPortNameOptional), allOf(isClusterIP, not(hasMultiplePorts)),
+		editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Name = "" })).withVerbs(nonMergingVerbs...),
+	newChange("change the only port to SCTP", ids(spec.APIPortProtocolValues), allOf(isClusterIP, not(hasMultiplePorts)),
+		editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Protocol = corev1.ProtocolSCTP })).withVerbs(nonMergingVerbs...),
 	invalidChange("loadBalancerClass", "no loadBalancerClass any more", spec.APILoadBalancerClassImmutable, isLoadBalancer,
 		editSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerClass = nil })).withVerbs(nonMergingVerbs...),
 }
+
+// historyKinds adds kinds that differ from those of the plan only in what their creation omits or requests.
+var historyKinds = slices.Concat(Kinds, []*Kind{
+	{Name: "a Service without a type", Needs: ids(spec.APITypeDefault), edits: []edit{omitType}},
+	{Name: "a Service with session affinity and no timeout", Needs: ids(spec.APISessionAffinityValues), edits: []edit{setAffinityConfig(nil)}},
+	{Name: "an ExternalName Service with a selector", Needs: ids(spec.APISelectorExternalName), edits: []edit{toExternalName, addSelector}},
+	{
+		Name: "a Service that requests a cluster IP of each family", Needs: ids(spec.APIClusterIPsChosen), DualStack: true,
+		edits: []edit{requireDualStack, requestClusterIPs(0, 1)},
+	},
+	{
+		Name: "a Service that requests a cluster IP of each family, the secondary first", Needs: ids(spec.APIClusterIPsChosen), DualStack: true,
+		edits: []edit{requireDualStack, requestClusterIPs(1, 0), setFamilies(1, 0)},
+	},
+})
+
+var omitFamilyPolicy = editSpec(func(s *corev1.ServiceSpec) { s.IPFamilyPolicy = nil })
 
 func invalidCreate(field, what string, id spec.ID, precondition condition, edits ...edit) *Change {
 	return invalidChange(field, what, id, precondition, edits...).withVerbs(Create)

@@ -53,13 +53,28 @@ func KindOf(stored *corev1.Service) *Kind {
 
 func pickRandom[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
+// Drawn holds the invalid requests that a search has drawn. There are hundreds, and many apply to few Services, so chance alone would be slow to find all.
+type Drawn map[request]bool
+
+type request struct {
+	change   *Change
+	isCreate bool
+}
+
+// Add records a step, whether or not it can be sent.
+func (d Drawn) Add(s Step) {
+	if slices.Contains(unstoredChanges, s.Change) {
+		d[request{s.Change, s.Verb == Create}] = true
+	}
+}
+
 // RandomStep draws a step from the same tables as the fixed plan. An entry of services is nil if that Service does not exist.
-func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
+func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service, drawn Drawn) Step {
 	step := Step{Service: r.IntN(HistoryServices), Source: pickRandom(r, FreshValues, ReleasedValues, ReleasedValues, HeldValues)}
 	stored := services[step.Service]
 	switch roll := r.IntN(12); {
 	case stored == nil:
-		step.Case = Case{Kind: pickRandom(r, Kinds...), Change: AddLabel, Verb: pickRandom(r, Update, Apply), Options: roll < 4}
+		step.Case = Case{Kind: pickRandom(r, historyKinds...), Change: AddLabel, Verb: pickRandom(r, Update, Apply), Options: roll < 4}
 		if roll%4 == 0 && !step.Kind.Terminating {
 			step.Kind = step.Kind.terminating()
 		}
@@ -67,7 +82,7 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 		step.Case = pickRandom(r, Case{Verb: Delete}, Case{Verb: DeleteCollection}, Case{Verb: Delete, Obstacle: pickRandom(r, DryRun, StaleVersion)})
 		step.Change = Deletion
 	case roll <= 4:
-		step.Case = randomInvalidCase(r, KindOf(stored))
+		step.Case = randomUnstoredCase(r, KindOf(stored), drawn)
 	default:
 		step.Change = randomChange(r, KindOf(stored))
 		step.Verb, step.Obstacle = randomVerb(r, step.Change)
@@ -76,14 +91,20 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	return step
 }
 
-var invalidHistoryChanges = slices.Concat(invalidValueChanges, invalidAllocationChanges, invalidEdgeChanges, dryRunChanges, invalidTextChanges)
+var unstoredChanges = slices.Concat(invalidValueChanges, invalidAllocationChanges, invalidEdgeChanges, dryRunChanges,
+	invalidTextChanges, invalidFieldValueChanges)
 
-// randomInvalidCase returns a request that must be rejected: an update of a Service of kind k, or the creation of another like it.
-func randomInvalidCase(r *rand.Rand, k *Kind) (c Case) {
-	for manifest := k.Manifest(Placeholders()); c.Change == nil || !c.Change.AppliesTo(manifest); {
-		c.Change = pickRandom(r, invalidHistoryChanges...)
+// drawsForNewRequest is how often randomUnstoredCase draws before it settles for a request that the search has drawn before.
+const drawsForNewRequest = 1000
+
+// randomUnstoredCase returns a request that must be rejected, or one of dryRunChanges: an update of a Service of kind k, or the creation of another like it.
+func randomUnstoredCase(r *rand.Rand, k *Kind, drawn Drawn) (c Case) {
+	manifest := k.Manifest(Placeholders())
+	for i := 0; c.Change == nil || i < drawsForNewRequest && drawn[request{c.Change, c.Verb == Create}] || !c.Change.AppliesTo(manifest); i++ {
+		c.Change = pickRandom(r, unstoredChanges...)
+		c.Verb = pickRandom(r, c.Change.Verbs()...)
 	}
-	if c.Verb = pickRandom(r, c.Change.Verbs()...); slices.Contains(invalidValueChanges, c.Change) {
+	if slices.Contains(invalidValueChanges, c.Change) {
 		c.Obstacle = pickRandom(r, None, None, None, DryRun)
 	} else if slices.Contains(dryRunChanges, c.Change) {
 		c.Obstacle = DryRun
@@ -112,11 +133,15 @@ func HistoryRequirements() (all []spec.ID) {
 	for _, c := range historyChanges {
 		all = append(all, c.Needs...)
 	}
-	for _, k := range Kinds {
+	for _, k := range historyKinds {
 		all = append(all, k.Needs...)
 	}
 	return all
 }
+
+// validChangeTables has each table as often as it is to be drawn from.
+var validChangeTables = append(slices.Repeat([][]*Change{Changes}, 6),
+	Options, optionChanges, append([]*Change{addFinalizerChange}, validEdgeChanges...), validTextChanges, validFieldValueChanges)
 
 // randomChange combines up to maxChangesPerWrite random changes that apply to a Service of kind k.
 func randomChange(r *rand.Rand, k *Kind) *Change {
@@ -126,7 +151,7 @@ func randomChange(r *rand.Rand, k *Kind) *Change {
 		parts = append(parts, RemoveFinalizer)
 	}
 	for n := 1 + r.IntN(maxChangesPerWrite); len(parts) < n; {
-		part := pickRandom(r, pickRandom(r, Changes, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, append([]*Change{addFinalizerChange}, validEdgeChanges...), validTextChanges)...)
+		part := pickRandom(r, pickRandom(r, validChangeTables...)...)
 		if part == Deletion || slices.Contains(parts, part) || part == addFinalizerChange && k.Terminating { // a terminating Service cannot gain a finalizer
 			continue
 		}

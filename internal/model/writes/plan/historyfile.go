@@ -32,7 +32,8 @@ var (
 )
 
 // historyChanges lists every change that a history can make. A new one that repeats a name must come after the others of that name.
-var historyChanges = slices.Concat(Changes, Options, optionChanges, []*Change{addFinalizerChange, requestAllValuesChange}, invalidHistoryChanges, validEdgeChanges, validTextChanges)
+var historyChanges = slices.Concat(Changes, Options, optionChanges, []*Change{addFinalizerChange, requestAllValuesChange}, unstoredChanges,
+	validEdgeChanges, validTextChanges, validFieldValueChanges)
 
 // savedNames gives each of historyChanges a unique name. A name that occurs again gets a number.
 var savedNames = sync.OnceValue(func() (names []string) {
@@ -94,17 +95,17 @@ func (s *savedStep) step() (step Step, err error) {
 		}
 		parts = append(parts, historyChanges[i])
 	}
-	switch kind := slices.IndexFunc(Kinds, func(k *Kind) bool { return k.Name == s.Create }); {
+	switch kind := slices.IndexFunc(historyKinds, func(k *Kind) bool { return k.Name == s.Create }); {
 	case kind >= 0 && parts == nil && s.Terminating:
-		step.Kind = Kinds[kind].terminating()
+		step.Kind = historyKinds[kind].terminating()
 	case kind >= 0 && parts == nil:
-		step.Kind = Kinds[kind]
+		step.Kind = historyKinds[kind]
 	case s.Create == "" && parts != nil:
 		step.Change = Compose(parts...)
 	default:
 		return step, errors.New("it needs either changes, or a known kind of Service to create")
 	}
-	if slices.Contains(dryRunChanges, step.Change) && step.Obstacle != DryRun {
+	if slices.ContainsFunc(dryRunChanges, step.Change.Includes) && step.Obstacle != DryRun {
 		return step, errors.New("its change must be a dry run")
 	}
 	if s.Service < 0 || s.Service >= HistoryServices || s.Rival < 0 || step.Obstacle < 0 || step.Source < 0 || !slices.Contains(step.Change.Verbs(), s.Verb) {

@@ -7,6 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 func composedCases(keepSingles bool) (all []Case) {
@@ -57,6 +59,27 @@ func TestAComposedWriteReplacesOnlyAWriteWithItsKindAndVerb(t *testing.T) {
 	}
 }
 
+func TestASearchSoonDrawsEveryInvalidRequest(t *testing.T) {
+	r, drawn := rand.New(rand.NewPCG(1, 2)), Drawn{}
+	for range 3 * len(unstoredChanges) {
+		stored := pickRandom(r, historyKinds...).Manifest(Placeholders())
+		drawn.Add(Step{Case: randomUnstoredCase(r, KindOf(stored), drawn)})
+	}
+	for _, c := range unstoredChanges {
+		if !drawn[request{c, true}] && !drawn[request{c, false}] {
+			t.Errorf("no request has %s", c.Name)
+		}
+	}
+}
+
+func TestAValidChangeOfAHistoryNamesTheFeaturesThatItUses(t *testing.T) {
+	for feature, c := range map[string]*Change{spec.FeatureSessionAffinity: omitTimeout("clientIP", nil), spec.FeatureSCTP: dryRunChanges[1]} {
+		if got := (Case{Kind: ClusterIP, Change: c}).Features(); !slices.Equal(got, []string{feature}) {
+			t.Errorf("%s: %q, expected %s", c.Name, got, feature)
+		}
+	}
+}
+
 func TestRandomStepsMeetEveryChangeVerbAndObstacle(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	changes, verbs, obstacles := map[*Change]bool{}, map[Verb]bool{}, map[Obstacle]bool{}
@@ -66,7 +89,7 @@ func TestRandomStepsMeetEveryChangeVerbAndObstacle(t *testing.T) {
 			addFinalizer(stored, nil)
 			stored.DeletionTimestamp = &metav1.Time{}
 		}
-		step := RandomStep(r, [HistoryServices]*corev1.Service{stored, stored, stored})
+		step := RandomStep(r, [HistoryServices]*corev1.Service{stored, stored, stored}, nil)
 		verbs[step.Verb], obstacles[step.Obstacle] = true, true
 		for _, part := range step.Change.Parts() {
 			changes[part] = true

@@ -46,6 +46,8 @@ func (c Case) Features() (features []string) {
 		use(spec.FeatureLoadBalancer, isLoadBalancer(s))
 		use(spec.FeatureHealthCheckNodePort, hasHealthCheck(s))
 		use(spec.FeatureExternalIPs, hasExternalIPs(s))
+		use(spec.FeatureSessionAffinity, s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP)
+		use(spec.FeatureSCTP, lastPort(s).Protocol == corev1.ProtocolSCTP)
 	}
 	for _, part := range c.Change.Parts() {
 		use(spec.Default().Get(part.Needs[0]).Feature, part.Field != "")
