@@ -36,6 +36,8 @@ type casePoller struct {
 	elapsed           time.Duration
 	hasTestedFirewall bool
 	abandoned         bool // the wait ends without a result
+	// isExtensible says that the wait always polls once more after its time limit. It does not on a node of the check's own; see measureProxyLatency.
+	isExtensible, isExtended bool
 	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll that went beyond prechecks.
 	sent                   []Case
 	outcomes, fullOutcomes [][]candidate.Outcome
@@ -89,6 +91,10 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 		cases = n.withSampleSizes(cases)
 	}
 	p := &casePoller{Network: n, cases: cases, timeLimit: within, precheckTimeout: firstPrecheckTimeout}
+	p.isExtensible = within > 0 && !n.virtual && !slices.ContainsFunc(cases, func(c Case) bool {
+		node := n.topology.HandlingNode(c.From, c.To)
+		return node != "" && !n.topology.IsSharedNode(node)
+	})
 	p.mayPassByChance, p.histories = make([]bool, len(cases)), make([]sample.History, len(cases))
 	for i := range cases {
 		p.probes = append(p.probes, cases[i].probe())
@@ -151,7 +157,10 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	}
 	// A precheck (a case's single first request) has a short timeout, so a timeout counts only if the case's previous precheck timed out too.
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutPrechecks[i] == nil })
-	p.forgetDelayedPrechecks(ctx, silent)
+	var resent []int
+	if p.isLastChance() {
+		resent = p.forgetDelayedPrechecks(ctx, silent)
+	}
 	known := map[int][]candidate.Outcome{}
 	maps.Copy(known, silent)
 	for i, reached := range p.stages {
@@ -162,8 +171,8 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	p.sent, p.outcomes = p.cases, p.markRouterErrors(ctx, p.cases, p.sendProbesWithoutOutcomes(ctx, known, p.probes))
 	fresh := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return known[i] != nil })
 	p.addToHistories(fresh, elementsAt(p.outcomes, fresh))
-	if !allCasesMet(p.cases, p.outcomes) && (decisive || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
-		p.outcomes = p.markRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.timeLimit, p.cases, p.outcomes))
+	if !allCasesMet(p.cases, p.outcomes) && (decisive && p.isLastChance() || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
+		p.outcomes = p.markRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.timeLimit, p.cases, p.outcomes, resent...))
 	}
 	unmet := unmetIndexes(all, p.cases, p.outcomes)
 	p.fullOutcomes = p.outcomes
@@ -175,13 +184,20 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	return len(unmet) == 0
 }
 
+// isLastChance reports whether a decisive poll rules out lost packets, which takes long if requests are dropped. One such poll is enough: the one after
+// the whole time limit and its extension. A wait that is cut short by a known failure needs none.
+func (p *casePoller) isLastChance() bool {
+	return !p.isExtensible || p.isExtended && p.elapsed >= p.timeLimit
+}
+
 // forgetDelayedPrechecks resends, with a long timeout, the timed-out prechecks that load can explain, and removes those that then get a response. A large
 // batch can overflow a busy backend's socket buffer, and a backend that is short of CPU responds late to a connection that its kernel has accepted.
-func (p *casePoller) forgetDelayedPrechecks(ctx context.Context, silent map[int][]candidate.Outcome) {
+// It returns the cases that timed out again.
+func (p *casePoller) forgetDelayedPrechecks(ctx context.Context, silent map[int][]candidate.Outcome) []int {
 	ginkgo.GinkgoHelper()
 	doubtful := slices.DeleteFunc(slices.Sorted(maps.Keys(silent)), func(i int) bool { return p.stages == nil && !silent[i][0].Stranger })
 	if len(doubtful) == 0 {
-		return
+		return nil
 	}
 	again := make([][]candidate.Outcome, len(p.cases))
 	for _, i := range doubtful {
@@ -191,6 +207,7 @@ func (p *casePoller) forgetDelayedPrechecks(ctx context.Context, silent map[int]
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool {
 		return again[i] != nil && again[i][0].Result != candidate.Dropped
 	})
+	return slices.DeleteFunc(doubtful, func(i int) bool { return silent[i] == nil })
 }
 
 // confirm reports whether the cases still pass with a few more requests. The parameter samples is the minimum number of requests for a
@@ -244,8 +261,12 @@ func (p *casePoller) newTimeoutExtender(ctx context.Context, what string) func(t
 			forStartup = left
 			return left
 		}
-		done = true
-		return p.measureProxyLatency(ctx, limit, forStartup, p.sent, p.outcomes)
+		done, p.isExtended = true, true
+		more := p.measureProxyLatency(ctx, limit, forStartup, p.sent, p.outcomes)
+		if p.isExtensible {
+			return max(more, time.Nanosecond)
+		}
+		return more
 	}
 }
 

@@ -15,13 +15,15 @@ import (
 // retryLostRequests resends, with a longer timeout, the cases that failed only because a few requests timed out. A lost packet or a stalled backend
 // is not the implementation's fault, whereas a bug that drops every nth connection or a whole flow will recur. If the time limit is zero, the
 // first try already had the long timeout. Then only UDP cases, which had no retransmissions, and rate-limited rejections are retried.
-func (n *Network) retryLostRequests(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
+// The cases with the indexes in resent have just had such a retry.
+func (n *Network) retryLostRequests(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome,
+	resent ...int) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	// ICMP errors are rate-limited per client, so each round retries only one case per client that expects a rejection.
 	rounds, turn := map[int][]int{}, map[candidate.Client]int{}
 	for i, c := range cases {
 		switch got := outcomes[i]; { //nolint:gosec // each case has its outcomes
-		case c.Want.Met(got):
+		case c.Want.Met(got), slices.Contains(resent, i) && !c.Want.connectionRefused:
 		case mayBeICMPRateLimited(&c, got):
 			rounds[turn[c.From]] = append(rounds[turn[c.From]], i)
 			turn[c.From]++

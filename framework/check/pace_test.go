@@ -68,6 +68,33 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		served(net, "node-2", nowhere, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-2")...)
 	}, wantResult{verdict: result.NonConformant, message: []string{"node-2"}})
+	// stalling makes a backend accept each connection, and respond only within LossTimeout, if at all. It counts the requests that waited so long.
+	stalling := func(responds bool, longWaits *int) TrafficBody {
+		return func(ctx context.Context, net *Network) {
+			served(net, "", everywhere, never)
+			others := fakeCandidate.respond
+			fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
+				if p.To != serviceVIP || responds && p.Timeout >= LossTimeout {
+					return others(p, request)
+				}
+				if p.Timeout >= LossTimeout {
+					*longWaits++
+				}
+				return candidate.Outcome{Result: candidate.Dropped, Stranger: true}
+			}
+			net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0")...)
+		}
+	}
+	var longWaits int
+	declareCheck("passes a backend that is slower than every poll but the last", stalling(true, new(0)), wantResult{verdict: result.Conformant})
+	declareCheck("waits long only once for a backend that never responds", stalling(false, &longWaits), wantResult{
+		verdict: result.NonConformant,
+		extraAssertions: func(t *testing.T, _ checkRun) {
+			if longWaits != 1 {
+				t.Errorf("%d requests had the long timeout", longWaits)
+			}
+		},
+	})
 	for name, c := range map[string]struct {
 		lag  time.Duration
 		want wantResult
