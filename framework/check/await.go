@@ -171,7 +171,8 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	p.sent, p.outcomes = p.cases, p.markRouterErrors(ctx, p.cases, p.sendProbesWithoutOutcomes(ctx, known, p.probes))
 	fresh := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return known[i] != nil })
 	p.addToHistories(fresh, elementsAt(p.outcomes, fresh))
-	if !allCasesMet(p.cases, p.outcomes) && (decisive && p.isLastChance() || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
+	retries := decisive && (p.isLastChance() || len(silent) == 0 && allFailuresMayBeLosses(p.cases, p.outcomes))
+	if !allCasesMet(p.cases, p.outcomes) && (retries || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
 		p.outcomes = p.markRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.timeLimit, p.cases, p.outcomes, resent...))
 	}
 	unmet := unmetIndexes(all, p.cases, p.outcomes)
@@ -184,8 +185,8 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	return len(unmet) == 0
 }
 
-// isLastChance reports whether a decisive poll rules out lost packets, which takes long if requests are dropped. One such poll is enough: the one after
-// the whole time limit and its extension. A wait that is cut short by a known failure needs none.
+// isLastChance reports whether a decisive poll must rule out lost packets even if it fails anyway, which takes long if requests are dropped.
+// One such poll is enough: the one after the whole time limit and its extension. A wait that is cut short by a known failure needs none.
 func (p *casePoller) isLastChance() bool {
 	return !p.isExtensible || p.isExtended && p.elapsed >= p.timeLimit
 }

@@ -103,6 +103,12 @@ func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 	return c.Want.Met(rest)
 }
 
+// allFailuresMayBeLosses reports whether every failed case lost only a few requests, so that a retry may end the wait.
+func allFailuresMayBeLosses(cases []Case, outcomes [][]candidate.Outcome) bool {
+	unmet := unmetIndexes(indexesUpTo(len(cases)), cases, outcomes)
+	return !slices.ContainsFunc(unmet, func(i int) bool { return !onlyFewRequestsLost(&cases[i], outcomes[i]) })
+}
+
 // withoutIncidentalLosses removes the few requests that timed out, if the other requests fail the case by themselves. Such a case is not
 // retried, so a lost packet or a slow backend would otherwise decide its kind of wrong result, and a known bug would look like a new one.
 func withoutIncidentalLosses(c *Case, outcomes []candidate.Outcome) []candidate.Outcome {

@@ -70,6 +70,30 @@ func TestTheLastPollWaitsForABackendThatAcceptedTheConnection(t *testing.T) {
 	}
 }
 
+// lossyNetwork loses the last request of each series that has the default timeout.
+type lossyNetwork struct{ slowBackend }
+
+func (l lossyNetwork) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+	outcomes, err := l.slowBackend.Send(ctx, probes)
+	for i, probe := range probes {
+		if probe.Count > 1 && probe.Timeout == 0 {
+			outcomes[i][probe.Count-1] = candidate.Outcome{Result: candidate.Dropped}
+		}
+	}
+	return outcomes, err
+}
+
+func TestAPollAtTheDeadlinePassesDespiteAFewLosses(t *testing.T) {
+	c := Case{Want: AnsweredBy(candidate.Pod{PodName: answerFrom("app").Pod}), Shots: 30}
+	p := &casePoller{
+		Network: networkOn(lossyNetwork{}), cases: []Case{c}, probes: []candidate.Probe{c.probe()}, timeLimit: time.Minute, isExtensible: true,
+		precheckTimeout: firstPrecheckTimeout, mayPassByChance: []bool{false}, histories: []sample.History{{}},
+	}
+	if p.poll(t.Context(), false) || !p.poll(t.Context(), true) {
+		t.Errorf("only the decisive poll should retry and pass: %s", describe.Outcomes(p.outcomes[0]))
+	}
+}
+
 func TestAFewTimeoutsDoNotDecideTheWrongResultOfACaseThatFailsAnyway(t *testing.T) {
 	a, b := answerFrom("a"), answerFrom("b")
 	stalled, dropped := candidate.Outcome{Result: candidate.Dropped, Stranger: true}, candidate.Outcome{Result: candidate.Dropped}
