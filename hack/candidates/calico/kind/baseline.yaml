@@ -1,8 +1,8 @@
 # The bugs of Calico v3.32.1 that --quick finds, for --expectations. ../README.md has their source lines.
-# `conformance report baseline` wrote this file from two runs of --quick, and the reasons were added.
+# `conformance report baseline` wrote this file from three runs of --quick, and the reasons were added.
 format: 3
 seed: 1
-catalogue: 32
+catalogue: 33
 deviations:
 - requirement: proxy-affinity-timeout
   reason: Sessions end early with IPv6, with source ranges, and when any Service changes. See ../defects/proxy-affinity-timeout.md and the other reports on affinity there.
@@ -23,6 +23,7 @@ deviations:
   - proxy-affinity-client-ip-11
   - proxy-affinity-client-ip-9
   - proxy-affinity-timeout-5
+  - proxy-external-ip-shared-1
   - proxy-external-local-client-address-1
   - proxy-external-local-cluster-ip-type-1
   - proxy-external-local-drops-1
@@ -34,6 +35,7 @@ deviations:
   - proxy-external-local-node-endpoints-6
   - proxy-external-local-node-endpoints-7
   - proxy-external-policy-scope-1
+  - proxy-health-check-healthy-serves-1
   - proxy-internal-local-node-endpoints-4
   - proxy-internal-local-node-endpoints-6
 - requirement: proxy-external-local-silent
@@ -65,6 +67,20 @@ deviations:
   reason: These cases have source ranges, which also restrict external IPs, or an endpoint without nodeName.
 - requirement: proxy-health-check-local-endpoints
   intermittent: true
-  reason: In one of the two runs, a health check node port did not answer. The cause has not been investigated.
+  reason: In one run, a health check node port did not answer. The cause has not been investigated.
   checks:
   - proxy-internal-local-node-endpoints-4
+- requirement: proxy-affinity-client-ip
+  reason: A change to any Service ends sessions through a node port. See ../defects/proxy-affinity-backend-added.md.
+  checks:
+  - proxy-affinity-client-ip-10
+- requirement: proxy-outside-backends
+  reason: External traffic to an endpoint without nodeName is dropped. See ../defects/proxy-nodeport-reachable.md.
+  checks:
+  - proxy-outside-backends-1
+- requirement: proxy-topology-hints-used
+  reason: A node port drops external traffic if endpoints have zone hints. The cause has not been investigated.
+- requirement: proxy-source-port-shared
+  reason: With connect-time translation, the kernel rejects a second connection from one port to one backend, so the check is inconclusive.
+  checks:
+  - proxy-redirect-transparent-2
