@@ -132,31 +132,39 @@ func (m *failedMusts) isSideEffect(id spec.ID) bool {
 
 // independentFailures returns the failures of requirement id that do not follow from a failed MUST that it builds on.
 func (m *failedMusts) independentFailures(id spec.ID) []*Outcome {
-	return slices.DeleteFunc(slices.Clone(m.failures[id]), func(o *Outcome) bool {
-		return slices.ContainsFunc(m.catalogue.Foundations(id), func(base spec.ID) bool { return m.followsFrom(o, base) })
-	})
+	failures := slices.Clone(m.failures[id])
+	for _, base := range m.catalogue.Foundations(id) {
+		failures = m.withoutEffectsOf(base, failures)
+	}
+	return failures
 }
 
-// followsFrom reports whether failure o used what is broken in base. It must have the settings that all failures of base share. If they
-// share none, base must fail at least as often as it passes. Unless it builds directly on base, it must also show the same wrong result.
-func (m *failedMusts) followsFrom(o *Outcome, base spec.ID) bool {
+// withoutEffectsOf deletes the failures that used what is broken in base. Such a failure has the settings that all failures of base share. If they
+// share none, base must fail at least as often as it passes. Unless its requirement builds directly on base, it also shows the same wrong result.
+func (m *failedMusts) withoutEffectsOf(base spec.ID, failures []*Outcome) []*Outcome {
 	causes := slices.DeleteFunc(slices.Clone(m.failures[base]), func(c *Outcome) bool { return c.Incidental })
 	if len(causes) == 0 {
-		return false
+		return failures
 	}
 	var settings []bug.Settings
+	observed := map[string]bool{}
 	for _, c := range causes {
-		for _, f := range c.Facts(false) {
+		facts := c.Facts(false)
+		observed[facts[0].Observed] = true
+		for _, f := range facts {
 			settings = append(settings, f.When)
 		}
 	}
 	shared := bug.Pattern{When: bug.Common(settings...).Essential()}
-	if !shared.Typed() && len(causes) < m.passes[base] || !slices.ContainsFunc(o.Facts(false), shared.Matches) {
-		return false
+	if !shared.Typed() && len(causes) < m.passes[base] {
+		return failures
 	}
-	sameResult := func(c *Outcome) bool { return c.Facts(false)[0].Observed == o.Facts(false)[0].Observed }
-	return slices.ContainsFunc(causes, sameResult) ||
-		slices.ContainsFunc(m.catalogue.Get(o.Requirement).BuildsOn, func(f spec.Foundation) bool { return f.ID == base })
+	isBase := func(f spec.Foundation) bool { return f.ID == base }
+	return slices.DeleteFunc(failures, func(o *Outcome) bool {
+		facts := o.Facts(false)
+		return slices.ContainsFunc(facts, shared.Matches) &&
+			(observed[facts[0].Observed] || slices.ContainsFunc(m.catalogue.Get(o.Requirement).BuildsOn, isBase))
+	})
 }
 
 // failsOtherBehavior reports whether requirement id fails behavior b, although it does not belong to b.
