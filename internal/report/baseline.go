@@ -213,13 +213,18 @@ func (u *baselineUpdate) accept(m *baselineRun, id spec.ID, pattern bug.Pattern,
 		return e.Requirement == id && e.Check == "" && e.Checks == "" && !e.acceptsNothing() &&
 			(!e.Typed() || e.added && e.Observed == pattern.Observed)
 	})
-	if e == nil {
+	isNew := e == nil
+	if isNew {
 		e = u.entryFor(m, id, symptom)
 		e.Pattern, e.added = pattern, true
 		u.noteAdded("added an entry for %s", id)
 	}
-	if e.added {
-		e.Widen(pattern)
+	if !e.added {
+		return
+	}
+	before := e.Pattern
+	e.Widen(pattern)
+	if isNew || e.Pattern != before { // shows searches all failed cases, so do not call it for each of them
 		e.Intermittent = u.anyRun(func(other *baselineRun) bool { return len(other.passedOnCIDRs[id]) > 0 && !other.shows(&e.Expectation) })
 	}
 }
