@@ -148,7 +148,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 		}
 	}
 	names := nodenames.Shorten(slices.DeleteFunc(nodenames.In(o.Observations, o.Context), addedNodeNamePattern.MatchString))
-	o = nodenames.Apply(names, o)
+	o = withShortNames(o, names)
 	v.failedCases = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
 	v.Facts = contextDetails(context)
@@ -194,6 +194,21 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	}
 	v.Findings = appendDetail(v.Findings, "Names", names.Key()...)
 	return v
+}
+
+// withShortNames returns the outcome with short node names, and without its transcript, which no view shows. Renaming is slow,
+// so it leaves out the facts of the cases. They are most of an outcome, and have no names.
+func withShortNames(o result.Outcome, names nodenames.Names) result.Outcome {
+	cases := o.Observations
+	o.Observations, o.Transcript = slices.Clone(cases), nil
+	for i := range cases {
+		o.Observations[i].Facts, o.Observations[i].Similar = bug.Facts{}, nil
+	}
+	o = nodenames.Apply(names, o)
+	for i := range cases {
+		o.Observations[i].Facts, o.Observations[i].Similar = cases[i].Facts, cases[i].Similar
+	}
+	return o
 }
 
 // hasWorkingDestination reports whether some kind of destination works in all cases, which helps to locate the bug.
