@@ -693,7 +693,7 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 					}
 					rest = after
 				}
-				if file, _, _ := strings.Cut(f.Failure.Location, ":"); !slices.Contains([]string{"check/await_test.go", "check/expect_test.go", "check/findings_test.go", "check/firewall_test.go", "check/lookup_test.go", "check/optionalpaths_test.go", "check/pace_test.go", "check/repeats_test.go", "check/published_test.go", "check/startup_test.go", "check/controllers_test.go", "check/controlpod_test.go", "check/timeline_test.go"}, file) {
+				if file, _, _ := strings.Cut(f.Failure.Location, ":"); !strings.HasSuffix(file, "_test.go") {
 					t.Errorf("the demand is said to stand at %s", f.Failure.Location)
 				}
 			}

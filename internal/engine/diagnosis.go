@@ -70,6 +70,9 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) f
 		if i < 0 {
 			named := shrinkAndAssign(f)
 			i, causes = len(causes), append(causes, &failureCause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
+			if facts := named.reportedCase.Facts; bug.Level(facts.Breaks) > bug.Level(f.reportedCase.Facts.Breaks) { // shrinking met a worse bug
+				causes[i].failedProbes = []bug.Facts{facts}
+			}
 		}
 		causes[i].failedProbes = bug.Add(causes[i].failedProbes, f.reportedCase.Facts)
 	}

@@ -146,6 +146,11 @@ func (g *Guard) inspectService(request *http.Request, body []byte, mentionsLoadB
 			suspicion = cmp.Or(suspicion, unsafeNodePortReason)
 		}
 	}
+	// An update to SingleStack drops the second IP family, even if the request still lists it.
+	keepsFamilies := len(sent.Spec.IPFamilies) < 2 && request.Method != http.MethodPatch || !bytes.Contains(body, []byte(corev1.IPFamilyPolicySingleStack))
+	if !keepsFamilies && !g.Disposable && request.Method != http.MethodPost {
+		suspicion = cmp.Or(suspicion, "it may drop the IP family of an external address")
+	}
 	if mentionsLoadBalancer && g.DryRun {
 		suspicion = cmp.Or(suspicion, admissionWebhookReason)
 	}
