@@ -146,15 +146,20 @@ func (g *Guard) inspectService(request *http.Request, body []byte, mentionsLoadB
 			suspicion = cmp.Or(suspicion, unsafeNodePortReason)
 		}
 	}
-	// An update to SingleStack drops the second IP family, even if the request still lists it.
-	keepsFamilies := len(sent.Spec.IPFamilies) < 2 && request.Method != http.MethodPatch || !bytes.Contains(body, []byte(corev1.IPFamilyPolicySingleStack))
-	if !keepsFamilies && !g.Disposable && request.Method != http.MethodPost {
+	if !g.Disposable && mayDropIPFamily(request.Method, body, &sent) {
 		suspicion = cmp.Or(suspicion, "it may drop the IP family of an external address")
 	}
 	if mentionsLoadBalancer && g.DryRun {
 		suspicion = cmp.Or(suspicion, admissionWebhookReason)
 	}
 	return suspicion, &corev1.Service{}
+}
+
+// mayDropIPFamily reports whether a request may downgrade a dual-stack Service. The server then drops the second IP family, even if an
+// update still lists it, and keeps the external IPs of that family.
+func mayDropIPFamily(method string, body []byte, sent *corev1.Service) bool {
+	mayBeDualStack := method == http.MethodPatch || method == http.MethodPut && len(sent.Spec.IPFamilies) > 1
+	return mayBeDualStack && bytes.Contains(body, []byte(corev1.IPFamilyPolicySingleStack))
 }
 
 func (g *Guard) inspectObject(contentType string, body []byte, into runtime.Object) string {

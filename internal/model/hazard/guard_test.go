@@ -115,3 +115,28 @@ func TestGuardStoresNothingForAProvider(t *testing.T) {
 		}
 	}
 }
+
+// downgradingServer is a fake API server that turns every request into a single-stack Service with the given external IPs.
+type downgradingServer struct {
+	echoServer
+	externalIPs string
+}
+
+func (d *downgradingServer) RoundTrip(r *http.Request) (*http.Response, error) {
+	return d.echoServer.RoundTrip(withBody(r, []byte(`{"spec":{"ipFamilies":["IPv4"],"externalIPs":[`+d.externalIPs+`]}}`)))
+}
+
+func TestGuardLeavesNoExternalIPWithoutItsFamily(t *testing.T) {
+	for method, body := range map[string]string{
+		"PATCH": `{"spec":{"ipFamilyPolicy":"SingleStack"}}`,
+		"PUT":   `{"spec":{"ipFamilyPolicy":"SingleStack","ipFamilies":["IPv4","IPv6"],"externalIPs":["2001:db8::1"]}}`,
+	} {
+		for externalIPs, want := range map[string]int{`"2001:db8::1"`: 0, `"192.0.2.1"`: 1} {
+			server := &downgradingServer{externalIPs: externalIPs}
+			reason := sendThroughGuard(&Guard{Next: server, DryRun: true}, method, servicesPath+"/a", body)
+			if server.storedWrites != want {
+				t.Errorf("%s that leaves %s: %d writes, blocked for %q", method, externalIPs, server.storedWrites, reason)
+			}
+		}
+	}
+}
