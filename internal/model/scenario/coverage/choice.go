@@ -64,6 +64,16 @@ func RandomChoice(random *rand.Rand, supported Supported) Choice {
 			c = next
 		}
 	}
+	if random.IntN(4) > 0 { // a session is followed through later changes only if it has a long timeout and usable endpoints
+		c.timeout, c.endpoints = 0, [scenario.AllPods]endpointState{}
+	}
+	// Drawing by value favors the dimensions that have many, such as the lists of addresses and ports.
+	for range 6 {
+		next, value := c, pick(random, allValueIndexes)
+		if next.rules = c.rules.force(value); value.dimension < len(ruleDimensionsOfHistories) && next.isValid(supported) {
+			c = next
+		}
+	}
 	return c
 }
 
@@ -90,7 +100,11 @@ func (c Choice) Changed(random *rand.Rand, supported Supported) Choice {
 	name := ""
 	switch random.IntN(8) {
 	case 0:
-		c.endpoints[random.IntN(scenario.AllPods)] = pick(random, []endpointState{"", absentEndpoint, "ready", "unready", "terminating", "terminated"})
+		state := pick(random, []endpointState{"", absentEndpoint, "ready", "unready", "terminating", "terminated"})
+		c.endpoints[random.IntN(scenario.AllPods)] = state
+		if random.IntN(2) == 0 {
+			c.endpoints = [scenario.AllPods]endpointState(slices.Repeat([]endpointState{state}, scenario.AllPods))
+		}
 		return c
 	case 1:
 		return c.WithRandomTimeout(random)

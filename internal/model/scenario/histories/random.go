@@ -17,6 +17,8 @@ import (
 // member is one Service of a random history.
 type member struct {
 	coverage.Choice
+	// earlier is the Choice before the last change of a field, if there was one.
+	earlier *coverage.Choice
 	addresses
 	incarnation int
 	// deleted leaves only the EndpointSlices, so that a proxy which misses the deletion still forwards. The next step creates the Service again.
@@ -40,6 +42,8 @@ type generator struct {
 	backendSets [][]int
 	// changeShare is the share of steps that change a field. The others are collisions.
 	changeShare float64
+	// undoShare is the share of those changes that undo the previous one, so that one field goes back and forth.
+	undoShare float64
 	// remaining holds the collisions not yet used, shuffled. It is refilled only when empty, so each occurs within a few histories.
 	remaining []collision
 }
@@ -68,6 +72,19 @@ var collisions = []collision{
 
 func (g *generator) changeBackends(m *member) {
 	m.Choice = m.WithBackends(g.backendSets[g.IntN(len(g.backendSets))]...)
+}
+
+// changeField changes one dimension of m, or undoes the last such change. At times it also recreates the Service.
+func (g *generator) changeField(m *member, undo bool) {
+	was := m.Choice
+	if undo && m.earlier != nil {
+		m.Choice = *m.earlier
+	} else {
+		m.Choice = m.Changed(g.Rand, g.supportsAll)
+	}
+	if m.earlier = &was; g.IntN(8) == 0 {
+		m.incarnation++
+	}
 }
 
 func (w *World) supportsAll(ids []spec.ID) bool { return w.Supports(ids...) }
@@ -243,17 +260,18 @@ func describeStep(before, after []member) (most novelty.Case) {
 // nextChange returns a function that makes one kind of change to random members. If it keeps giving invalid steps, it moves on to another kind.
 // The function returns false if it has picked a member that has just returned, and so has no address to give up or to change.
 func (g *generator) nextChange() func([]member) bool {
-	const triesPerCollision = 200
+	const triesPerCollision, triesToUndo = 200, 3
 	var collide collision
-	tries := 0
+	tries, undos := 0, 0
+	if g.undoShare > 0 && g.Float64() < g.undoShare {
+		undos = triesToUndo
+	}
 	return func(members []member) bool {
 		order := g.Perm(len(members))
 		a, b := &members[order[0]], &members[order[len(order)-1]]
 		if g.Float64() < g.changeShare {
-			a.Choice = a.Changed(g.Rand, g.supportsAll)
-			if g.IntN(8) == 0 {
-				a.incarnation++
-			}
+			g.changeField(a, undos > 0)
+			undos--
 			return true
 		}
 		if a != b && (a.returned || b.returned) {

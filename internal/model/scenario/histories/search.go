@@ -32,7 +32,7 @@ func (s *Search) randomChoice() coverage.Choice { return coverage.RandomChoice(s
 // Traffic draws a history whose probes need no idle time. Most have one Service whose fields change. The others have three that also collide.
 func (s *Search) Traffic() scenario.Scenario {
 	steps, count := slices.Repeat([]Change{noChange}, stepCount), 1
-	s.changeShare = 0.9
+	s.changeShare, s.undoShare = 0.9, []float64{0, 0.2, 0.8}[s.IntN(3)]
 	switch s.IntN(8) {
 	case 0:
 		s.changeShare = 0
@@ -102,7 +102,7 @@ func (s *Search) addProbes(h scenario.Scenario, index, id int, values []string) 
 	}
 	earlier := slices.DeleteFunc(slices.Clone(previous.Probes), func(p scenario.Probe) bool { return p.Service != id || p.Former })
 	if state.Service(id) != nil {
-		possible := coverage.PossibleProbes(state, id, false)
+		possible := possibleProbes(state, id)
 		add(keptProbes, slices.DeleteFunc(slices.Clone(earlier), func(p scenario.Probe) bool { return !slices.Contains(possible, p) }))
 		add(newProbes, possible)
 	}
@@ -110,6 +110,22 @@ func (s *Search) addProbes(h scenario.Scenario, index, id int, values []string) 
 		earlier[i].Former = true
 	}
 	add(formerProbes, earlier)
+}
+
+// possibleProbes adds the third external IP and load balancer IP to the probes of the fixed plan, whose Services have at most two.
+func possibleProbes(state *scenario.State, id int) []scenario.Probe {
+	all := coverage.PossibleProbes(state, id, false)
+	for _, p := range all {
+		if p.At++; isListed(p) && p.At == 2 && state.Has(p) {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// isListed reports whether p goes to a kind of address of which a Service has a list.
+func isListed(p scenario.Probe) bool {
+	return p.To == scenario.ToExternal || p.To == scenario.ToIngress
 }
 
 // changedSlices counts the EndpointSlices behind probe p that are written between two states.
@@ -129,7 +145,10 @@ func describeProbe(state *scenario.State, p scenario.Probe, out *oracle.Outcome)
 	kind := fmt.Sprint(p.To, p.From.External(), p.Former, out.Backends != 0, out.Affinity, out.Health)
 	all := []string{kind, fmt.Sprint(kind, p.From), fmt.Sprint(kind, p.Family)}
 	if v := state.Service(p.Service); !p.Former {
-		all = append(all, fmt.Sprint(kind, v.Ports[p.Port].Protocol, p.Unconnected, p.Port > 0))
+		all = append(all, fmt.Sprint(kind, v.Ports[p.Port].Protocol, p.Unconnected), fmt.Sprint(kind, " port ", p.Port))
+	}
+	if isListed(p) {
+		all = append(all, fmt.Sprint(kind, " entry ", p.At))
 	}
 	return all
 }

@@ -21,7 +21,8 @@ func TestASearchDrawsValidHistoriesOfEveryBehavior(t *testing.T) {
 		if _, err := scenario.Parse(data); err != nil || !reflect.DeepEqual(s, twin.Traffic()) {
 			t.Fatalf("it is invalid (%v), or the seed does not repeat it: %s", err, data)
 		}
-		for _, state := range s.States {
+		for i, state := range s.States {
+			note("a change that is undone twice", i > 2 && state.SameObjects(&s.States[i-2]) && s.States[i-1].SameObjects(&s.States[i-3]))
 			for _, v := range state.Services {
 				note("affinity", v.Affinity)
 				note("a timeout", v.AffinityTimeout != 0)
@@ -37,6 +38,7 @@ func TestASearchDrawsValidHistoriesOfEveryBehavior(t *testing.T) {
 			}
 			for _, p := range state.Probes {
 				note("a health check", p.To == scenario.ToHealth)
+				note("a probe of a third address", isListed(p) && p.At == 2)
 			}
 		}
 	}
