@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -123,7 +124,17 @@ func TestASearchGoesOnPastItsBaselineWithANewSeed(t *testing.T) {
 			t.Errorf("the search is recorded as a run of the fixed checks:\n%s", baseline)
 		}
 		mustWriteFile(t, dir+"/baseline.yaml", baseline)
-		expectExit(t, dir, 0, run+" --explore 3s --seed 1 --expectations baseline.yaml")
+		// A search ends at its first failure, so the next one may meet the same bug with another trigger.
+		for updates := 0; ; updates++ {
+			stdout, stderr, code := runConformance(t, dir, strings.Fields(run+" --explore 3s --seed 1 --expectations baseline.yaml")...)
+			if code == 0 {
+				break
+			}
+			if code != 1 || updates == 3 {
+				t.Fatalf("exit code %d after %d updates of the baseline\n%s%s", code, updates, stdout, stderr)
+			}
+			expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml")
+		}
 		for _, c := range openDefaultReport(t, dir).Checks {
 			if c.Search.Ended != search.TimeUp {
 				t.Errorf("%s: %+v", c.Check, c.Search)
@@ -279,4 +290,19 @@ func TestExploringGoesOnPastAKnownDeviation(t *testing.T) {
 	if code != 1 || !strings.Contains(stdout, "FAILED  "+string(spec.APINodePortInUse)) {
 		t.Errorf("the second bug was not found: exit code %d\n%s", code, stdout)
 	}
+}
+
+func TestAnEntryForAnUnstableFindingExcusesOnlySearches(t *testing.T) {
+	t.Parallel()
+	const run = "run --suite proxy --fault external-ips-not-served"
+	dir := t.TempDir()
+	expectExit(t, dir, 1, run+" --explore 1s --seed 1")
+	path := dir + "/conformance-report/report.json"
+	mustWriteFile(t, path, strings.ReplaceAll(mustReadFile(t, path), `"facts":`, `"unstable": true, "facts":`))
+	baseline := expectExitAndOutput(t, dir, 0, bug.SearchGlob, "report", "baseline", "conformance-report")
+	if strings.Contains(baseline, "when:") {
+		t.Errorf("the settings of an unstable finding are taken for its trigger:\n%s", baseline)
+	}
+	mustWriteFile(t, dir+"/baseline.yaml", baseline)
+	expectExit(t, dir, 1, run+" --focus proxy-external-ip-reachable-1 --expectations baseline.yaml")
 }

@@ -161,10 +161,12 @@ func (u *baselineUpdate) addFailuresOf(m *baselineRun) {
 			}
 			switch {
 			case !isMust(f.Requirement) && !isMust(c.Breaks) && f.Reason != verdict.Crashed:
-				u.accept(m, f.Requirement, bug.Pattern{}, c.Observed)
-				u.accept(m, cmp.Or(c.Breaks, f.Requirement), bug.Pattern{}, c.Observed)
-			case c.Invariant || bug.IsSearch(c.Check) || f.foundByChance(): // the next run would see it in another check
-				u.accept(m, f.Requirement, c.Trigger(), c.Observed)
+				u.accept(m, f.Requirement, "", bug.Pattern{}, c.Observed)
+				u.accept(m, cmp.Or(c.Breaks, f.Requirement), "", bug.Pattern{}, c.Observed)
+			case bug.IsSearch(c.Check):
+				u.acceptFinding(m, f, &c)
+			case c.Invariant || f.foundByChance(): // the next run would see it in another check
+				u.accept(m, f.Requirement, "", c.Trigger(), c.Observed)
 			default:
 				u.list(m, f, shown.Requirement.ID, cmp.Or(shown.symptom.Describe(), c.Observed))
 			}
@@ -177,6 +179,18 @@ func (u *baselineUpdate) addFailuresOf(m *baselineRun) {
 			u.list(m, f, cmp.Or(cmp.Or(f.check.BlockedBy[f.Requirement]...), f.Requirement), "inconclusive")
 		}
 	}
+}
+
+// acceptFinding accepts a case of a search. The next search may meet the bug on another kind of address and report it under another
+// requirement, so the one that the probe broke gets an entry too. If the history passed when it was repeated, its settings are not the cause.
+// The entries then have only the wrong result, and so apply only to searches.
+func (u *baselineUpdate) acceptFinding(m *baselineRun, f failure, c *bug.Case) {
+	pattern, check := c.Trigger(), ""
+	if slices.ContainsFunc(f.Observations, func(o verdict.Case) bool { return o.Unstable && o.Facts == c.Facts }) {
+		pattern.When, check = "", bug.SearchGlob
+	}
+	u.accept(m, f.Requirement, check, pattern, c.Observed)
+	u.accept(m, cmp.Or(c.Breaks, f.Requirement), check, pattern, c.Observed)
 }
 
 // indexOfView returns the position of the entry under which a report shows the failure, or len(views).
@@ -207,16 +221,17 @@ func (u *baselineUpdate) entryFor(m *baselineRun, id spec.ID, symptom string) *b
 	return e
 }
 
-// accept adds an entry that accepts the cases of a pattern in any check, or widens the one that this update added for the same wrong result.
-func (u *baselineUpdate) accept(m *baselineRun, id spec.ID, pattern bug.Pattern, symptom string) {
+// accept adds an entry that accepts the cases of a pattern, or widens the one that this update added for the same wrong result.
+// The entry applies to the checks that the glob check matches, or to all if that is empty.
+func (u *baselineUpdate) accept(m *baselineRun, id spec.ID, check string, pattern bug.Pattern, symptom string) {
 	e := u.entryOf(m, func(e *baselineEntry) bool {
-		return e.Requirement == id && e.Check == "" && e.Checks == "" && !e.acceptsNothing() &&
+		return e.Requirement == id && e.Check == check && e.Checks == "" && !e.acceptsNothing() &&
 			(!e.Typed() || e.added && e.Observed == pattern.Observed)
 	})
 	isNew := e == nil
 	if isNew {
 		e = u.entryFor(m, id, symptom)
-		e.Pattern, e.added = pattern, true
+		e.Pattern, e.Check, e.added = pattern, check, true
 		u.noteAdded("added an entry for %s", id)
 	}
 	if !e.added {

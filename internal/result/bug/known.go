@@ -9,6 +9,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/glob"
 )
 
+// SearchGlob matches the names of the random searches.
+const SearchGlob = "*: explored: *"
+
 // IsSearch reports whether the check with this name is a random search.
 func IsSearch(check string) bool { return strings.Contains(check, ": explored: ") }
 
