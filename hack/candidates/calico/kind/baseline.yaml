@@ -1,5 +1,5 @@
 # The bugs of Calico v3.32.1 that --quick finds, for --expectations. ../README.md has their source lines.
-# `conformance report baseline` wrote this file from three runs of --quick, and the reasons were added.
+# `conformance report baseline` wrote this file from six runs of --quick, and the reasons were added.
 format: 3
 seed: 1
 catalogue: 33
@@ -84,3 +84,6 @@ deviations:
   reason: With connect-time translation, the kernel rejects a second connection from one port to one backend, so the check is inconclusive.
   checks:
   - proxy-redirect-transparent-2
+- requirement: proxy-udp-flow-follows-endpoints
+  intermittent: true
+  reason: In one run, external UDP flows through the node of the remaining endpoint stayed unreachable. The cause has not been found.
