@@ -24,6 +24,6 @@ sed -e "s/\(kubernetes_service_host:\) \"\"/\1 \"$server\"/" \
   -e 's/"type": "calico-ipam"/&, "assign_ipv4": "true", "assign_ipv6": "true"/' "$manifest" >"$work/calico.yaml"
 cp "$here/kustomization.yaml" "$work"
 kubectl apply --server-side --kustomize "$work"
-for workload in daemonset/calico-node deployment/calico-kube-controllers deployment/coredns; do
-  kubectl -n kube-system rollout status "$workload" --timeout 10m
-done
+kubectl -n kube-system rollout status daemonset/calico-node --timeout 10m
+# rollout status would fail once a Deployment has passed its progress deadline, and CoreDNS is as old as the cluster.
+kubectl -n kube-system wait --for=condition=Ready pod -l 'k8s-app in (calico-kube-controllers, kube-dns)' --timeout 10m

@@ -51,4 +51,5 @@ for pod in $agents; do
     sleep 5
   done
 done
-kubectl -n kube-system rollout status deployment/coredns --timeout 10m
+# rollout status would fail once the Deployment, which is as old as the cluster, has passed its progress deadline.
+kubectl -n kube-system wait --for=condition=Ready pod -l k8s-app=kube-dns --timeout 10m
