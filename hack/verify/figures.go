@@ -22,11 +22,12 @@ var (
 	kindTimes = regexp.MustCompile(`### (.+)\n[^#]*--tier kind --smoke. \| ([^|]+) \|[^#]*--tier kind --quick. \| ([^|]+) \|`)
 )
 
-// readmeWithFigures returns the README with the current size of the catalogue, and with the scores and run times of the evidence.
+// readmeWithFigures returns the README with the current size of the catalogue, the published results, and the scores and run times of the evidence.
 func readmeWithFigures() (string, error) {
 	readme, readmeErr := os.ReadFile("README.md")
 	evidence, evidenceErr := os.ReadFile(evidencePath)
-	if err := errors.Join(readmeErr, evidenceErr); err != nil {
+	results, resultsErr := resultsTable()
+	if err := errors.Join(readmeErr, evidenceErr, resultsErr); err != nil {
 		return "", err
 	}
 	scores, times := scoresTable.FindString(string(evidence)), kindTimes.FindStringSubmatch(string(evidence))
@@ -36,6 +37,7 @@ func readmeWithFigures() (string, error) {
 	text := string(readme)
 	for name, content := range map[string]string{
 		"figures": catalogueFigures(),
+		"results": "\n" + results + "\n",
 		"scores":  "\n" + scores + "\n",
 		"times":   fmt.Sprintf("`--smoke` takes %s and `--quick` %s ([%s](%s#run-times)).\n", times[2], times[3], times[1], evidencePath),
 	} {

@@ -20,13 +20,15 @@ func TestStaleFiguresAreRefused(t *testing.T) {
 	t.Chdir("../..")
 	readme, readmeErr := os.ReadFile("README.md")
 	evidence, evidenceErr := os.ReadFile(evidencePath)
+	reports, reportsErr := filepath.Abs("reports")
 	t.Chdir(t.TempDir())
-	if err := errors.Join(readmeErr, evidenceErr, os.MkdirAll(filepath.Dir(evidencePath), 0o700)); err != nil {
+	if err := errors.Join(readmeErr, evidenceErr, reportsErr, os.Symlink(reports, "reports"), os.MkdirAll(filepath.Dir(evidencePath), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ old, new, want string }{
 		{" checks**", "0 checks**", "README.md is stale"},
 		{"--tier kind --smoke` | ", "--tier kind --smoke` | 1", "README.md is stale"},
+		{"| failed |", "| passed |", "README.md is stale"},
 		{"<!-- end of figures -->", "", "no place for the figures"},
 		{"| Tests |", "| Suites |", "lacks the scores"},
 	} {
