@@ -61,7 +61,8 @@ type DataPlane interface {
 	// Remove stops the backend, and removes the Pod object and its network.
 	Remove(ctx context.Context, pod PodName) error
 
-	// Send sends the probes concurrently, and returns the outcomes of each. The requests of one probe are sent one after another.
+	// Send sends the probes concurrently, and returns the outcomes of each. The requests of one probe are sent one after another,
+	// but those on new connections may overlap after the first OrderedRequests, or after several have timed out.
 	Send(ctx context.Context, probes []Probe) ([][]Outcome, error)
 	// Resolve queries the cluster DNS (capability cluster-dns), and returns the answer to each question, in order.
 	Resolve(ctx context.Context, questions []Question) ([]Resolution, error)
@@ -207,6 +208,9 @@ type Probe struct {
 	// They get no reply. They start with the first request that sets Rate, and continue between calls until the socket is closed.
 	Rate int `json:"rate,omitempty"`
 }
+
+// OrderedRequests is how many requests of a Probe show the order in which a proxy picks endpoints.
+const OrderedRequests = 100
 
 // MaxRate is the highest Probe.Rate.
 const MaxRate = 2000
