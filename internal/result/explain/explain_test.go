@@ -13,10 +13,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// storedRun returns the unexpected failures and the passes of a published report.
-func storedRun(t *testing.T, dir string) (failures []explain.Failure, passes explain.Passes) {
+// storedRun returns the unexpected failures and the passes of the report in a bundle.
+func storedRun(t *testing.T, path string) (failures []explain.Failure, passes explain.Passes) {
 	t.Helper()
-	files, err := bundle.Open("../../../reports/" + dir + "/bundle.tar.gz")
+	files, err := bundle.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,8 @@ func storedRun(t *testing.T, dir string) (failures []explain.Failure, passes exp
 	return failures, passes
 }
 
-const calico, cilium = "calico/v3.32.1/kind", "cilium/v1.20.2/kind"
+// These are the runs whose defects were labelled. Unlike the reports in reports/, they are never replaced.
+const calico, cilium = "testdata/calico.tar.gz", "../../cli/testdata/released/5c52f086/bundle.tar.gz"
 
 // names lists the bugs in order, each as its requirement and the others that fail with it.
 func names(bugs []explain.Bug) (all []string) {
@@ -51,7 +52,7 @@ func names(bugs []explain.Bug) (all []string) {
 
 // The expectations are the model-labelled defects in hack/candidates, each of which was traced to its own place in the proxy's source.
 func TestTheDefectsOfRealProxiesHaveTheirOwnEntries(t *testing.T) {
-	for dir, defects := range map[string][][]spec.ID{
+	for path, defects := range map[string][][]spec.ID{
 		calico: {
 			{spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalClientAddress},
 			{spec.ProxyInternalLocalNodeEndpoints}, {spec.ProxyAffinityClientIP}, {spec.ProxyNodePortReachable},
@@ -64,42 +65,42 @@ func TestTheDefectsOfRealProxiesHaveTheirOwnEntries(t *testing.T) {
 			{spec.ProxyTopologyHintsUsed}, {spec.ProxyHeadlessLabel},
 		},
 	} {
-		failures, passes := storedRun(t, dir)
+		failures, passes := storedRun(t, path)
 		bugs := explain.Group(failures, passes, spec.Default())
 		for _, ids := range defects {
 			if !slices.ContainsFunc(bugs, func(b explain.Bug) bool {
 				return b.Requirement == ids[0] && !slices.ContainsFunc(ids, func(id spec.ID) bool { return !b.Names(id) })
 			}) {
-				t.Errorf("%s has no entry for %v:\n%s", dir, ids, strings.Join(names(bugs), "\n"))
+				t.Errorf("%s has no entry for %v:\n%s", path, ids, strings.Join(names(bugs), "\n"))
 			}
 		}
 	}
 }
 
 func TestEveryFailureIsShownOnceUnderItsLevelOrAHigherOne(t *testing.T) {
-	for _, dir := range []string{calico, cilium} {
-		failures, passes := storedRun(t, dir)
+	for _, path := range []string{calico, cilium, "../../../reports/calico/v3.32.1/kind/bundle.tar.gz"} {
+		failures, passes := storedRun(t, path)
 		bugs, shown := explain.Group(failures, passes, spec.Default()), map[*verdict.Outcome]int{}
 		if !slices.IsSortedFunc(bugs, func(a, b explain.Bug) int { return bug.Level(b.Requirement) - bug.Level(a.Requirement) }) {
-			t.Errorf("%s: the MUSTs are not first: %q", dir, names(bugs))
+			t.Errorf("%s: the MUSTs are not first: %q", path, names(bugs))
 		}
 		for _, b := range bugs {
 			if !slices.ContainsFunc(b.Failures, func(f explain.Failure) bool { return f.Requirement == b.Requirement }) {
-				t.Errorf("%s: %s has no failure to show", dir, b.Requirement)
+				t.Errorf("%s: %s has no failure to show", path, b.Requirement)
 			}
 			for _, f := range b.Failures {
 				shown[f.Outcome]++
 				if bug.Level(f.Requirement) > bug.Level(b.Requirement) || !b.Matches(f.Cases[0]) {
-					t.Errorf("%s: %s is listed under %s: %s", dir, f.Requirement, b.Requirement, b.Describe())
+					t.Errorf("%s: %s is listed under %s: %s", path, f.Requirement, b.Requirement, b.Describe())
 				}
 			}
 		}
 		if slices.ContainsFunc(failures, func(f explain.Failure) bool { return shown[f.Outcome] != 1 }) {
-			t.Errorf("%s: a failure is lost or shown twice", dir)
+			t.Errorf("%s: a failure is lost or shown twice", path)
 		}
 		rand.New(rand.NewPCG(1, 0)).Shuffle(len(failures), func(i, k int) { failures[i], failures[k] = failures[k], failures[i] })
 		if again := explain.Group(failures, passes, spec.Default()); !slices.Equal(names(again), names(bugs)) {
-			t.Errorf("%s: the order of the failures matters:\n%q\n%q", dir, names(bugs), names(again))
+			t.Errorf("%s: the order of the failures matters:\n%q\n%q", path, names(bugs), names(again))
 		}
 	}
 }
