@@ -2,6 +2,7 @@
 version: "2"
 run:
   timeout: 15m
+  build-tags: [lab, kind] # the tests of real programs, too
 linters:
   default: none
   enable:

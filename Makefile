@@ -37,7 +37,6 @@ generate:
 
 ## verify: check that the catalogue, checks, faults and generated files are consistent
 verify:
-	go vet -tags lab,kind ./... # the tests of real programs, too
 	go -C docs/examples/allocator vet ./...
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
