@@ -24,7 +24,7 @@ jobs:
       - id: list
         shell: bash
         env:
-          ALSO: kind-quick race cross lab-quick lab lab-proxy lab-proxy-nftables lab-stays selftest fuzz
+          ALSO: kind-quick race cross lab-quick lab lab-proxy lab-proxy-nftables lab-stays selftest fuzz long-sweeps
         run: |
           names=$(.ci/run --list | awk '$2 == "every" || $2 == "rotates" { print $1 }' | jq -Rnc '[inputs] + (env.ALSO | split(" "))')
           echo "names=$names" >>"$GITHUB_OUTPUT"
