@@ -64,7 +64,7 @@ func exitCodeUnder(t *testing.T, r *report.Report, file string) int {
 
 func TestReleasedExpectationsConvertWithTheirReasons(t *testing.T) {
 	t.Parallel()
-	r, err := bundle.OpenReport("../../reports/cilium/v1.20.2/kind/bundle.tar.gz")
+	r, err := bundle.OpenReport("testdata/released/5c52f086/bundle.tar.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
