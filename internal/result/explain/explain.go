@@ -18,6 +18,8 @@ type Failure struct {
 	// Check identifies the run of the check, and ServiceCIDR is the range that it used.
 	Check       int
 	ServiceCIDR string
+	// Title is that of the check.
+	Title string
 	// Cases are the failed cases to explain. There is at least one, and the first says what went wrong.
 	Cases []bug.Facts
 	// Main is set if the check is named after the requirement.
