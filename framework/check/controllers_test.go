@@ -50,15 +50,15 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 		holds(net, func() bool {
 			fakeCandidate.mu.Lock()
 			defer fakeCandidate.mu.Unlock()
-			return len(fakeCandidate.pods) > 0 // holds only once the baseline pod exists, which is after the limit
+			return len(fakeCandidate.pods) > 0 // holds only once the control pod exists, which is after the limit
 		})
-	}, wantResult{verdict: result.Conformant, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
+	}, wantResult{verdict: result.Conformant, extraAssertions: hasPaceEvidence("reconciled a control pod")})
 	declareCheck("leaves a demand unmet where they follow a plain pod", func(_ context.Context, net *Network) {
 		slowly(net, 0)
 		holds(net, func() bool { return false })
-	}, wantResult{verdict: result.NonConformant, message: []string{"a pod is listed", "listed"}, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
+	}, wantResult{verdict: result.NonConformant, message: []string{"a pod is listed", "listed"}, extraAssertions: hasPaceEvidence("reconciled a control pod")})
 	declareCheck("leaves a demand unmet where they do nothing at all", func(_ context.Context, net *Network) {
 		slowly(net, 1<<30)
 		holds(net, func() bool { return false })
-	}, wantResult{verdict: result.NonConformant, message: []string{"a pod is listed"}, extraAssertions: hasPaceEvidence("did not reconcile a baseline pod")})
+	}, wantResult{verdict: result.NonConformant, message: []string{"a pod is listed"}, extraAssertions: hasPaceEvidence("did not reconcile a control pod")})
 })

@@ -106,7 +106,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 			return w.Interval
 		}
 		if n != nil {
-			more, n = n.controllerLatency(ctx, baselineWaitFactor*limit), nil
+			more, n = n.controllerLatency(ctx, controlWaitFactor*limit), nil
 		}
 		return more
 	}
@@ -177,10 +177,10 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 		return listsPodAsReady(found.Items, pod)
 	})
 	if !r.Met {
-		Record("pace", "the controllers did not reconcile a baseline pod and Service within %.0f s either", bound.Seconds())
+		Record("pace", "the controllers did not reconcile a control pod and Service within %.0f s either", bound.Seconds())
 		return 0
 	}
-	Record("pace", "the controllers reconciled a baseline pod and Service %.1f s after their creation", r.Took.Seconds())
+	Record("pace", "the controllers reconciled a control pod and Service %.1f s after their creation", r.Took.Seconds())
 	return r.Took
 }
 

@@ -20,11 +20,11 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// baselineWaitFactor limits how long lagging nodes may take to program a trivial (baseline) Service, as a multiple of the assertion's time limit.
+// controlWaitFactor limits how long lagging nodes may take to program a trivial control Service, as a multiple of the assertion's time limit.
 // If they take longer while other nodes pass, the check is inconclusive.
-const baselineWaitFactor = 4
+const controlWaitFactor = 4
 
-// measureProxyLatency tests whether the nodes with failing cases keep up with changes at all. It creates a trivial (baseline) Service and
+// measureProxyLatency tests whether the nodes with failing cases keep up with changes at all. It creates a trivial control Service and
 // returns how long these nodes take to serve it, which the caller adds to its time limit. If they never serve it while other nodes pass,
 // their proxies are overloaded or down, and the check is inconclusive. If no node passes, it waits only for the original time limit, and
 // the failure stands. forStartup, the time already granted for proxy startup, is deducted so that the check can fail before it times out.
@@ -34,15 +34,15 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 	if len(lagging) == 0 {
 		return 0
 	}
-	// A node that the check added gets no extra time: the baseline Service could trigger a resync that hides the bug under test. If that node serves
-	// the baseline Service late, the check is inconclusive. If the node never serves it, the failure stands, because that could be the bug itself.
+	// A node that the check added gets no extra time: the control Service could trigger a resync that hides the bug under test. If that node serves
+	// the control Service late, the check is inconclusive. If the node never serves it, the failure stands, because that could be the bug itself.
 	own := slices.ContainsFunc(lagging, func(node string) bool { return !n.topology.IsSharedNode(node) })
 	bound := within
 	if othersPass || own {
-		bound = baselineWaitFactor*within - forStartup
+		bound = controlWaitFactor*within - forStartup
 	}
 	defer n.log.Aside()()
-	name, pod := n.Name("pace"), n.baselinePod(ctx, n.otherNode(Host(lagging[0])))
+	name, pod := n.Name("pace"), n.controlPod(ctx, n.otherNode(Host(lagging[0])))
 	clients := make([]candidate.Client, len(lagging)) // use pods, because not every implementation serves the host network
 	for i, node := range lagging {
 		clients[i] = n.anyClientPod(ctx, node)
@@ -54,7 +54,7 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 	svc = n.Expose(ctx, svc)
 	address, err := netip.ParseAddr(svc.Spec.ClusterIP)
 	if err != nil {
-		Abort("cannot measure baseline programming latency: Service %s has cluster IP %q", name, svc.Spec.ClusterIP)
+		Abort("cannot measure the programming latency: Service %s has cluster IP %q", name, svc.Spec.ClusterIP)
 	}
 	probes := make([]candidate.Probe, len(lagging))
 	for i, client := range clients {
@@ -73,20 +73,20 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 	state.NoteProxyLatency(clock.Elapsed())
 	switch {
 	case own && r.Met && r.Took >= within/2:
-		Abort("nodes %s took %.1f s to serve a baseline Service; their proxies are too slow for a limit of %s", strings.Join(lagging, ", "), r.Took.Seconds(), within)
+		Abort("nodes %s took %.1f s to serve a control Service; their proxies are too slow for a limit of %s", strings.Join(lagging, ", "), r.Took.Seconds(), within)
 	case own:
 	case r.Met:
-		Record("pace", "the failing nodes served a baseline Service %.1f s after its creation: %s", r.Took.Seconds(), strings.Join(lagging, ", "))
+		Record("pace", "the failing nodes served a control Service %.1f s after its creation: %s", r.Took.Seconds(), strings.Join(lagging, ", "))
 		return r.Took
 	case othersPass:
-		Abort("nodes %s did not serve a baseline Service within %.0f s either, while other nodes passed; their proxies are overloaded or not running",
+		Abort("nodes %s did not serve a control Service within %.0f s either, while other nodes passed; their proxies are overloaded or not running",
 			strings.Join(pending, ", "), bound.Seconds())
 	}
 	return 0
 }
 
-// baselinePod returns the backend of the check's baseline Services. The first call starts it on the given node.
-func (n *Network) baselinePod(ctx context.Context, node string) candidate.Pod {
+// controlPod returns the backend of the check's control Services. The first call starts it on the given node.
+func (n *Network) controlPod(ctx context.Context, node string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	labels := map[string]string{"app": "pace"}
 	if pod, found := n.topology.FindPod(func(p *topology.Pod) bool { return maps.Equal(p.Labels, labels) }); found {
@@ -122,7 +122,7 @@ func (n *Network) laggingNodes(cases []Case, outcomes [][]candidate.Outcome) (no
 
 // maxStartupTime is how long a proxy may take to start. No document promises a startup time, and a proxy can report
 // ready, and serve some kinds of traffic, long before it serves the others.
-const maxStartupTime = baselineWaitFactor * ConvergenceBound
+const maxStartupTime = controlWaitFactor * ConvergenceBound
 
 type proxyStartup struct {
 	deadline time.Time
@@ -200,5 +200,5 @@ func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [
 		}
 		n.mu.Unlock()
 	}
-	return min(left, (baselineWaitFactor-1)*within)
+	return min(left, (controlWaitFactor-1)*within)
 }

@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 	declareCheck("makes a demand unknown that one node does not meet, where that node follows nothing else either", func(ctx context.Context, net *Network) {
 		served(net, "node-2", func(node string) bool { return node != "node-2" }, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-1", "node-2")...)
-	}, wantResult{verdict: result.Unknown, reason: "nodes node-2 did not serve a baseline Service"})
+	}, wantResult{verdict: result.Unknown, reason: "nodes node-2 did not serve a control Service"})
 	declareCheck("leaves a demand unmet that one node does not meet, where that node follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", everywhere, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-2")...)

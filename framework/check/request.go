@@ -154,9 +154,11 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 	return a.Service
 }
 
-// Do sends any request and returns any response of a server in order that knows the client and his rights; path begins with "/". Overload is waited out, and reads are
-// sent again where they were given up. The check is unknown if the server cannot be reached or cannot answer, and if others than the API server refuse. Use it for
-// malformed requests and other resources. If the server stores a dry run on a Service, that requirement fails, and the check ends.
+// Do sends a request to a path that begins with "/", and returns the response, even an error status. Use it for malformed requests and for
+// other resources than Services. It waits while the server is overloaded, and repeats a read that timed out.
+//
+// The check ends as inconclusive if the server is unreachable or broken, if the client is not authenticated or authorized, or if something
+// else than the API server, such as a webhook, refuses the request. If the server stores a dry run on a Service, that requirement fails.
 func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) Response {
 	doHelper.mark()
 	dryRun := cp.beginDryRun(ctx, method, path, options)
@@ -174,7 +176,7 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 	return a
 }
 
-// Ask is Do whose error says that there is no response, for checks during which a server ends: nobody knows then what became of the request.
+// Ask is like Do, but returns an error if there is no response. The request may still have taken effect. Use it in checks that stop a server.
 func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) (Response, error) {
 	askHelper.mark()
 	if method != http.MethodGet {

@@ -120,7 +120,10 @@ func userAgent(name string) string {
 
 // Withholds reports whether the run would refuse to store an object, because it could harm other workloads.
 func (w *Workspace) Withholds(object runtime.Object) bool {
+	if harness.InUse(&w.description) && hazard.Of(object, w.PrimaryFamily()) != "" {
+		return true
+	}
+	// Even a disposable cluster may have a real load balancer, and a node port that the server picks could lie outside the safe range.
 	svc, isService := object.(*corev1.Service)
-	return harness.InUse(&w.description) && hazard.Of(object, w.PrimaryFamily()) != "" ||
-		harness.Guarded(&w.description) && w.description.SafeNodePorts != nil && isService && len(hazard.DynamicNodePorts(svc)) > 0
+	return isService && harness.Guarded(&w.description) && w.description.SafeNodePorts != nil && len(hazard.DynamicNodePorts(svc)) > 0
 }

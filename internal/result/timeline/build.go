@@ -138,6 +138,26 @@ func (b *builder) addMark(description string) {
 	b.marks = append(b.marks, recordedMark{at: b.now, description: description})
 }
 
+// advanceVirtualClock moves the time to the end of a probe. Only probes tell the virtual time, so the first one also dates the marks before it.
+func (b *builder) advanceVirtualClock(start, end time.Time) {
+	if b.now.IsZero() {
+		for i := range b.marks {
+			b.marks[i].at = start
+		}
+	}
+	if end.After(b.now) {
+		b.now = end
+	}
+}
+
+// clockSkew returns what to add to the times of a probe if the prober's machine has a wrong clock, and otherwise 0.
+func (b *builder) clockSkew(issued, start, end time.Time) time.Duration {
+	if start.Before(issued.Add(-maxClockSkew)) || end.After(b.now.Add(maxClockSkew)) {
+		return issued.Sub(start)
+	}
+	return 0
+}
+
 // add puts the outcomes of a probe in their lane. On a virtual clock they follow the latest mark. On a real one, each follows the last
 // mark before its own start.
 func (b *builder) add(p *history.Probe) {
@@ -148,16 +168,9 @@ func (b *builder) add(p *history.Probe) {
 	end := last.Start.Add(last.Duration)
 	var shift time.Duration
 	if b.hasVirtualClock {
-		if b.now.IsZero() {
-			for i := range b.marks {
-				b.marks[i].at = start
-			}
-		}
-		if end.After(b.now) {
-			b.now = end
-		}
-	} else if start.Before(p.Issued.Add(-maxClockSkew)) || end.After(b.now.Add(maxClockSkew)) { // the prober's machine has a skewed clock
-		shift = p.Issued.Sub(start)
+		b.advanceVirtualClock(start, end)
+	} else {
+		shift = b.clockSkew(p.Issued, start, end)
 	}
 	if b.startTime.IsZero() {
 		b.startTime = b.marks[0].at

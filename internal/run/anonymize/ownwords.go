@@ -19,7 +19,8 @@ import (
 // plainNamePattern matches a name that a check could give to a port or a pod, such as "web" or "app-1".
 var plainNamePattern = regexp.MustCompile(`^[a-z]+(-?\d+)?$`)
 
-// keepOwnWords stops the search for each value that the checks have written themselves. The fields that hold it have their placeholder already.
+// keepOwnWords exempts a private value from replacement in free text if the suite uses the same word, as with a node pool named "web".
+// Replacing it would corrupt requests and scripts. The fields that hold the value itself already have a placeholder.
 func (b *Bundle) keepOwnWords(r *report.Report, flags *pflag.FlagSet) {
 	requests, decided := textOfChecks(r)
 	b.values.Keep(publicText(r, flags), func(string) bool { return true })
