@@ -197,6 +197,8 @@ type Access struct {
 	Kubeconfig string `json:"kubeconfig,omitempty"`
 	// Context selects a context of Kubeconfig. Empty selects the current one.
 	Context string `json:"context,omitempty"`
+	// As is a user to impersonate with the credentials of Kubeconfig.
+	As string `json:"as,omitempty"`
 	// Insecure skips verification of the server's certificate: only for servers on loopback that the suite started.
 	Insecure bool `json:"insecure,omitempty"`
 	// Discardable says that the server is emptied or replaced before its next lease, so a check need not clean up.

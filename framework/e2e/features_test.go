@@ -96,7 +96,7 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 		"Processing Feature: All ports of a Service have different names.",
 		"failed (MUST)", "FAILED  api-port-names-unique (MUST)", "create Service ",
 		"did not occur",
-		"not tested: kubernetes does not offer the capability data-plane (needs a cluster with nodes, and --agent-image)",
+		"not tested: there are no nodes on which to run test pods (needs a cluster with nodes, and --agent-image)",
 		"results for all features:",
 	} {
 		if !strings.Contains(printed, want) {

@@ -39,7 +39,7 @@ func readmeWithFigures() (string, error) {
 		"figures": catalogueFigures(),
 		"results": "\n" + results + "\n",
 		"scores":  "\n" + scores + "\n",
-		"times":   fmt.Sprintf("`--smoke` takes %s and `--quick` %s ([%s](%s#run-times)).\n", times[2], times[3], times[1], evidencePath),
+		"times":   fmt.Sprintf("`--smoke` takes %s and `--quick` %s on [a small machine](%s#run-times).\n", times[2], times[3], evidencePath),
 	} {
 		start, end := "<!-- "+name+": written by make generate -->\n", "<!-- end of "+name+" -->"
 		before, rest, _ := strings.Cut(text, start)

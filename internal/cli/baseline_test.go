@@ -17,7 +17,7 @@ func TestAJobSkipsItsKnownFailuresUntilTheyAreFixed(t *testing.T) {
 	expectExit(t, dir, 1, run+known+"--seed 1")
 	expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml")
 	out, _, code := runConformance(t, dir, strings.Fields(run+job+known+"--seed 2 --reference-seed 3")...)
-	for _, want := range []string{"verdict: no new failures, 1 known", "1 check skipped", "unguarded", "session affinity"} {
+	for _, want := range []string{"verdict: no new failures, 1 known", "1 check skipped", "unguarded", "expected failure"} {
 		if code != 0 || !strings.Contains(out, want) || strings.Contains(out, "band offsets") {
 			t.Errorf("the summary lacks %q, or has a row of the API server:\n%s", want, out)
 		}
@@ -30,7 +30,7 @@ func TestAJobSkipsItsKnownFailuresUntilTheyAreFixed(t *testing.T) {
 	}
 
 	expectExit(t, dir, 0, run+job+known+"--run-listed")
-	expectCommandPrints(t, dir, 1, "new failure, proxy-hairpin", run+job+known+"--fault hairpin-lost")
+	expectCommandPrints(t, dir, 1, "1 new failure, a pod cannot reach itself", run+job+known+"--fault hairpin-lost")
 	expectExit(t, dir, 1, run+job+"--fail-on-unexpected-pass")
 	expectCommandPrints(t, dir, 0, "now passing", run+job+"--run-listed")
 	expectExit(t, dir, 0, "report baseline conformance-report --update baseline.yaml --prune")

@@ -16,6 +16,7 @@ import (
 func newCleanup() *cobra.Command {
 	var files, contextName string
 	var timeout time.Duration
+	var as string
 	cmd := &cobra.Command{
 		Use:   "cleanup",
 		Short: "remove what killed runs left behind, on this machine and in a cluster",
@@ -44,10 +45,13 @@ It exits 70 if something could not be removed.`,
 			if files == "" && contextName != "" {
 				files = cmp.Or(kubeconfig.Default(), clientcmd.RecommendedHomeFile)
 			}
+			if files == "" && as != "" {
+				return usage("--as needs --kubeconfig or --context")
+			}
 			if files == "" && !inPod() {
 				return left
 			}
-			client, err := cluster.ConnectTo(files, contextName)
+			client, err := cluster.ConnectTo(files, contextName, as)
 			if err != nil {
 				return usage("%w", err)
 			}
@@ -66,6 +70,7 @@ It exits 70 if something could not be removed.`,
 	}
 	cmd.Flags().StringVar(&files, "kubeconfig", "", "kubeconfig of the cluster to clean up (default in a pod: its service account)")
 	cmd.Flags().StringVar(&contextName, "context", "", "kubeconfig context of the cluster to clean up")
+	cmd.Flags().StringVar(&as, "as", "", "`user` or service account to impersonate, with --kubeconfig or --context")
 	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long to wait for the namespaces to be deleted")
 	return cmd
 }

@@ -20,7 +20,8 @@ func (f *runFlags) clusterOptions() options.Table {
 		}.For(0, tierKind, tierCluster),
 		options.Table{
 			{Name: "kubeconfig", Value: &f.cluster.kubeconfig, Help: "kubeconfig file (default: $KUBECONFIG, ~/.kube/config, or the service account of the pod)"},
-			{Name: "context", Value: &f.cluster.contextName, Traits: options.Common, Help: "kubeconfig context of --tier cluster (default: the current context)"},
+			{Name: "context", Value: &f.cluster.contextName, Traits: options.Common, Help: "kubeconfig context; implies --tier cluster (default: the current one)"},
+			{Name: "as", Value: &f.cluster.impersonate, Help: "`user` or service account to impersonate, as with kubectl"},
 			{Name: "outside", Value: &f.cluster.outsideFile, Help: "file that conformance outside wrote on the external client; with --cluster-command, it takes the same placeholders"},
 			{Name: "cluster-command", Value: &f.cluster.commands.create, Traits: options.Shell, Help: "shell command that creates a cluster and prints its kubeconfig, run for each --service-cidr; placeholders: {name}, {service-cidr}"},
 			{Name: "cluster-teardown-command", Value: &f.cluster.commands.teardown, Traits: options.Shell, Help: "shell command that deletes a cluster of --cluster-command, even an incomplete one; same placeholders"},

@@ -26,7 +26,7 @@ var conflictingFlags = map[string][]string{
 	},
 	"kind-cluster":             {"kind-config", "proxy-mode", "service-cidr"},
 	"kind-config":              {"workers"},
-	"cluster-command":          {"kubeconfig", "context", "sonobuoy"},
+	"cluster-command":          {"kubeconfig", "context", "as", "sonobuoy"},
 	"cluster-teardown-command": {"kubeconfig", "context", "sonobuoy"},
 	"sonobuoy":                 {"report-dir"},
 	"proxy-command":            {"proxy-mode", "proxy-configuration"},
@@ -53,6 +53,10 @@ func (f *runFlags) readConfig() error {
 		if err != nil {
 			return usage("--config: %w", err)
 		}
+	}
+	if !f.flagSet.Changed("tier") && (f.flagSet.Changed("context") || f.flagSet.Changed("kubeconfig")) {
+		f.setFlag("tier", tierCluster)
+		f.appliedConfig.Arguments = append(f.appliedConfig.Arguments, "--tier", tierCluster) // whoever reads the report's command needs it
 	}
 	// The path of the signing key is private, so it is not recorded.
 	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], f.appliedConfig.Arguments), "--config", "--sign")

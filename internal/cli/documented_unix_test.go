@@ -142,7 +142,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 func TestDocumentedCommandsWork(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
+	needs := []string{"--tier", "--context", "--kubeconfig", "--implementation", "--sign", "--config"}
 	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // skip the plain `conformance run`, which make test already runs
 	for _, d := range documentedCommands(t) {
 		for _, call := range extractCommandCalls(t, d) {

@@ -24,8 +24,9 @@ import (
 func newExplain() *cobra.Command {
 	language, requests := "", false
 	cmd := &cobra.Command{
-		Use:   "explain ID|BEHAVIOR|FAULT",
-		Short: "show a requirement with its sources and checks, a behavior with its requirements, or a fault with what it breaks",
+		Use:     "explain ID|FIELD|FEATURE|BEHAVIOR|FAULT",
+		Short:   "show a requirement with its sources and checks, the requirements of a field, feature or behavior, or what a fault breaks",
+		Example: "  conformance explain proxy-affinity-timeout\n  conformance explain externalTrafficPolicy\n  conformance explain EndpointControllers",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && sixbehaviors.Named(strings.Join(args, " ")) == nil {
 				return usage("specify exactly one requirement, such as alloc-upper-band-first; see `conformance list`")
@@ -46,6 +47,11 @@ func newExplain() *cobra.Command {
 			}
 			if b := sixbehaviors.Named(strings.Join(args, " ")); b != nil {
 				explainBehavior(cmd.OutOrStdout(), b, language)
+				return nil
+			}
+			if about, kind := requirementsAbout(args[0]); r == nil && about != nil {
+				fmt.Fprintf(cmd.OutOrStdout(), "%s (%s)\n\n", args[0], strings.ToLower(words.In(language, kind)))
+				listStatements(cmd.OutOrStdout(), about, language)
 				return nil
 			}
 			if r == nil {
@@ -70,7 +76,7 @@ func explainBehavior(out io.Writer, b *sixbehaviors.Behavior, language string) {
 	fmt.Fprintf(out, "%s (%s)\n  %s\n\n", b.Name, words.In(language, "behavior"), words.In(language, "about-"+b.Name))
 	for _, r := range spec.Default().Requirements {
 		if b.Includes(r.ID) {
-			fmt.Fprintf(out, "%s (%s): %s\n", r.ID, r.Level, r.In(language))
+			listStatements(out, []*spec.Requirement{&r}, language)
 		}
 	}
 	fmt.Fprintf(out, "\n%s\n", commandLine([]string{"run", "--tier", tierCluster, "--focus", b.Name}))

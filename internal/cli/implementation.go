@@ -146,7 +146,10 @@ func (i *implementation) decode(root *yaml.Node) error {
 	var both, balancer, profiles *yaml.Node
 	var declared []*yaml.Node // the names of declarations
 	var submitter report.Submitter
-	parts := map[string]*string{"organization": &submitter.Organization, "project": &submitter.Project, "version": &submitter.Version, "url": &submitter.URL, "variant": &submitter.Variant}
+	parts := map[string]*string{
+		"organization": &submitter.Organization, "project": &submitter.Project, "version": &submitter.Version, "url": &submitter.URL,
+		"variant": &submitter.Variant, "notes": &submitter.Notes,
+	}
 	var submitterKey *yaml.Node // the last key that describes the submitter
 	err := forEachField(root, "an implementation file", func(key, value *yaml.Node) (err error) {
 		switch key.Value {
@@ -166,7 +169,7 @@ func (i *implementation) decode(root *yaml.Node) error {
 			if i.ControlPlane.Name == i.DataPlane.Name && err == nil {
 				return errorAt(key, "controlPlane and dataPlane are both %q: give each its own name, or use the field name for both", part.Name)
 			}
-		case "organization", "project", "version", "url", "variant":
+		case "organization", "project", "version", "url", "variant", "notes":
 			submitterKey = key
 			*parts[key.Value], err = readString(value)
 			if key.Value == "url" && err == nil && !strings.HasPrefix(submitter.URL, "https://") {
@@ -204,7 +207,8 @@ func (i *implementation) decode(root *yaml.Node) error {
 				return i.addDeclaration(name, value)
 			})
 		default:
-			return errorAt(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, name, controlPlane, dataPlane, suites, features, profiles, declarations and loadBalancer", key.Value)
+			return errorAt(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, notes, "+
+				"name, controlPlane, dataPlane, suites, features, profiles, declarations and loadBalancer", key.Value)
 		}
 		return err
 	})

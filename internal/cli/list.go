@@ -16,12 +16,12 @@ import (
 )
 
 func newList() *cobra.Command {
-	format := "table"
+	format := "text"
 	f := newRunFlags(&cobra.Command{})
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "list the requirements, or the checks that a selection runs",
-		Long: `List the requirements and count their checks; the formats json and markdown name them.
+		Long: `List the requirements and count their checks; the formats json and md name them.
 
 With a flag that selects checks, list the checks that run selects with the same flags. A run skips some of them if the
 implementation lacks what they need, and the slow ones on a real server unless it has --slow.`,
@@ -34,7 +34,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 			}
 			out, catalogue, checks := cmd.OutOrStdout(), spec.Default(), runner.ChecksByRequirement()
 			switch format {
-			case "table":
+			case "text":
 				w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 				fmt.Fprintln(w, "REQUIREMENT\tLEVEL\tBASIS\tPROFILE\tFEATURE\tCHECKS")
 				withChecks := 0
@@ -60,15 +60,15 @@ implementation lacks what they need, and the slow ones on a real server unless i
 					rows = append(rows, row{r, checks[r.ID]})
 				}
 				return printJSON(out, rows)
-			case "markdown":
+			case "md":
 				fmt.Fprint(out, runner.Specification())
 			default:
-				return usage("unknown format %q; use table, json or markdown", format)
+				return usage("unknown format %q; use text, json or md", format)
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVarP(&format, "output", "o", format, "table, json or markdown")
+	addFormatFlag(cmd, &format, "text, json or md")
 	for _, name := range selectionFlags {
 		cmd.Flags().AddFlag(f.flagSet.Lookup(name))
 	}
@@ -80,8 +80,8 @@ var selectionFlags = []string{"suite", "focus", "skip", "smoke", "quick", "shard
 
 // listSelectedChecks prints the checks that a run with these flags selects, except those for features or profiles that are not claimed.
 func (f *runFlags) listSelectedChecks(out io.Writer, format string) error {
-	if format != "table" && format != "json" {
-		return usage("a selection has no format %q; use table or json", format)
+	if format != "text" && format != "json" {
+		return usage("a selection has no format %q; use text or json", format)
 	}
 	f.ReportDir = os.TempDir() // list writes no report, so it must not require a writable working directory
 	p, err := f.plan(out)

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -106,7 +107,7 @@ func newRoot() *cobra.Command {
 		Use:           "conformance",
 		Short:         "verify that Kubernetes Services are implemented as documented",
 		Long:          "conformance tests an implementation of Kubernetes Services against requirements drawn from the Kubernetes documentation.",
-		Example:       "  conformance run --tier kind\n  conformance run --tier cluster --context staging\n  conformance explain proxy-affinity-timeout",
+		Example:       "  conformance run --tier kind\n  conformance run --context staging --smoke\n  conformance explain externalTrafficPolicy",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          rejectArguments,
@@ -125,7 +126,9 @@ func newRoot() *cobra.Command {
 	addGroup(root, "Commands to prepare an environment:", newOutside(), newImage(), newLab())
 	addGroup(root, "Commands for maintainers of this suite:", newSelftest(), newDifferential(), newServe())
 	root.AddCommand(newVersion(), newAgent())
-	root.PersistentPreRunE = trimListFlags
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		return cmp.Or(rejectStdout(cmd), trimListFlags(cmd, args))
+	}
 	root.SuggestionsMinimumDistance = 2
 	printUsage := root.UsageFunc()
 	root.SetUsageFunc(func(cmd *cobra.Command) error {

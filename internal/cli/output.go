@@ -24,7 +24,7 @@ func wrapWriteError(err error) error {
 }
 
 func writeFileOrPrint(out io.Writer, kind *owned.Kind, outputPath string, text []byte) error {
-	if outputPath == "" {
+	if outputPath == "" || outputPath == standardStream {
 		_, err := out.Write(text)
 		return err
 	}

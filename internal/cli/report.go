@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,10 +34,11 @@ func newReportRender() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
 		Use:   "render REPORT",
-		Short: "render a report as HTML, Markdown, YAML or JUnit",
+		Short: "render a report as HTML, Markdown, YAML, JUnit or CSV",
 		Long:  "Render a report in these formats:\n\n" + formatsHelp() + "\nThe partial results of a killed run can be rendered too.\n" + reportArgumentHelp,
 		Example: `  conformance report render conformance-report
-  conformance report render conformance-report --format html,md --to public`,
+  conformance report render conformance-report --format html,md --to public
+  conformance report render conformance-report --format csv --to - | grep MUST`,
 		Args: requireArguments(cobra.ExactArgs(1), "specify one report: a report.json, a report directory or a bundle"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			formats, err := formatsNamed(names)
@@ -50,10 +52,13 @@ func newReportRender() *cobra.Command {
 			if s := r.Submitter; s != nil && s.Variant == "" {
 				s.Variant = collection.ModeOf(args[0], s)
 			}
+			if to == standardStream || to == "" && args[0] == standardStream {
+				return printFormat(cmd.OutOrStdout(), r, formats)
+			}
 			if to == "" {
 				to = args[0]
 				if bundle.IsArchive(to) {
-					to = strings.TrimSuffix(to, ".tar.gz") + "-report"
+					to = strings.TrimSuffix(strings.TrimSuffix(to, ".gz"), ".tar") + "-report"
 				} else if info, err := os.Stat(to); err == nil && !info.IsDir() {
 					to = filepath.Dir(to)
 				}
@@ -75,9 +80,23 @@ func newReportRender() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&names, "format", nil, "formats to write (default those that a run writes)")
-	cmd.Flags().StringVar(&to, "to", "", "output directory (default the report's directory, or NAME-report for NAME.tar.gz)")
+	cmd.Flags().StringSliceVarP(&names, "format", "o", nil, "formats to write (default those that a run writes)")
+	acceptOutputForFormat(cmd)
+	cmd.Flags().StringVar(&to, "to", "", "output directory, or - to print one format (default the report's directory, or NAME-report for NAME.tar.gz)")
+	allowStdout(cmd, "to")
 	return cmd
+}
+
+func printFormat(out io.Writer, r *report.Report, formats []report.Format) error {
+	if len(formats) != 1 {
+		return usage("standard output takes one format; choose it with --format, or specify a directory with --to")
+	}
+	data, err := formats[0].Render(r)
+	if err != nil {
+		return harnessError("%w", err)
+	}
+	_, err = out.Write(data)
+	return err
 }
 
 func formatsHelp() (help string) {
@@ -100,7 +119,7 @@ func formatsNamed(names []string) (formats []report.Format, err error) {
 		known = append(known, f.Name)
 	}
 	for _, name := range names {
-		if !slices.Contains(known, name) {
+		if name = formatName(name); !slices.Contains(known, name) {
 			return nil, usage("--format %s: must be one of %s", name, strings.Join(known, ", "))
 		}
 		formats = append(formats, report.FormatNamed(name))

@@ -15,6 +15,9 @@ func newReportBadge() *cobra.Command {
 		Example: "  conformance report badge conformance-report >docs/badge.svg",
 		Args:    requireArguments(cobra.ExactArgs(1), "specify one report: a report.json, a report directory or a bundle"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if args[0] == standardStream { // it could be read only once, and a bundle is read again to verify it
+				return usage("specify the report by its path")
+			}
 			r, err := bundle.OpenReport(args[0])
 			if err == nil && r.Verdict == result.Conformant && isBundle(args[0]) {
 				_, err = readVerifiedReport(args[0])

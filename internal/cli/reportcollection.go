@@ -121,7 +121,7 @@ func newReportMatrix() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&format, "format", format, "text, md or json; json has all requirements")
+	addFormatFlag(cmd, &format, "text, md or json; json has all requirements")
 	cmd.Flags().BoolVar(&whole, "all", false, "also show requirements and declarations that do not differ")
 	return cmd
 }

@@ -43,5 +43,6 @@ func newReportCoverage() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&write, "write", "", "write to this file instead of standard output")
+	allowStdout(cmd, "write")
 	return cmd
 }

@@ -33,7 +33,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			switch {
 			case len(args) != 2:
 				return usage("specify one report and one requirement, such as conformance-report proxy-hairpin")
-			case script && write != "":
+			case script && write != "" && write != standardStream:
 				return usage("--script and --write cannot be used together; redirect standard output to save the script")
 			}
 			return nil
@@ -64,7 +64,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			if err != nil {
 				return usage("%w", err)
 			}
-			if write != "" {
+			if write != "" && write != standardStream {
 				text = owned.Stamp(text)
 			}
 			return writeFileOrPrint(cmd.OutOrStdout(), owned.Defect, write, text)
@@ -72,6 +72,7 @@ If no script can show the failure reliably, the command says why, prints the com
 	}
 	cmd.Flags().StringVar(&write, "write", "", "write to this file instead of standard output")
 	cmd.Flags().BoolVar(&script, "script", false, "print a bash script that reproduces the failure with kubectl")
+	allowStdout(cmd, "write")
 	return cmd
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/bundle"
 )
 
-const reportArgumentHelp = "A report is a report.json, a report directory, or a bundle (directory or .tar.gz)."
+const reportArgumentHelp = "A report is a report.json, a report directory, or a bundle (directory or .tar.gz); - reads a file from standard input."
 
 func isBundle(path string) bool {
 	_, err := os.Stat(filepath.Join(path, bundle.ManifestFile))

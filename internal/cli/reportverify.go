@@ -15,7 +15,7 @@ import (
 )
 
 func newReportVerify() *cobra.Command {
-	against, public := "", ""
+	against, public, conformant := "", "", false
 	cmd := &cobra.Command{
 		Use:   "verify BUNDLE...",
 		Short: "verify the checksums, verdicts and completeness of bundles",
@@ -24,7 +24,8 @@ with the catalogue that the bundle was written with. Each finding is one line. N
 For a valid bundle, it says whether the bundle is signed, and prints the summary of the run.
 A report.json or a report directory is checked too, but has no claim or checksums and is never a certificate.
 
-Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2 the report is consistent, but is not a bundle.`,
+Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2 the report is consistent, but is not a bundle.
+With --require-conformant, a valid bundle that is no certificate of conformance exits 1 too.`,
 		Example: `  conformance report verify example-proxy-1.2.0.tar.gz
   conformance report verify submitted/ --against repeated/`,
 		Args: requireArguments(cobra.MinimumNArgs(1), "specify a bundle: a directory or a .tar.gz"),
@@ -64,10 +65,13 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 				}
 				o, status := r.Overview(), "valid"
 				switch {
-				case !isBundle(name):
+				case !isBundle(name) && name != standardStream:
 					status, code = "consistent, but not a certificate (it is not a bundle)", cmp.Or(code, report.ExitUnknown)
 				case o.Reference:
 					status = "valid, but not a certificate (the run tested the built-in reference)"
+				}
+				if conformant && (o.Reference || r.ExitCode() != report.ExitConformant) {
+					code = report.ExitNonConformant
 				}
 				say(fmt.Sprintf("%s; %s: %s", status, o.Title, r.VerdictLine()))
 				say(fmt.Sprintf("catalogue %s; the scope is %s", o.Catalogue, o.Scope))
@@ -80,6 +84,7 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 		},
 	}
 	cmd.Flags().StringVar(&against, "against", "", "another run of the same claim, whose verdicts must match")
+	cmd.Flags().BoolVar(&conformant, "require-conformant", false, "exit 1 unless each bundle is of a real implementation that passed")
 	cmd.Flags().StringVar(&public, "key", "", "minisign public key that the bundles must be signed with")
 	return cmd
 }

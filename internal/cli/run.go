@@ -40,7 +40,7 @@ Exit codes:
   conformance run --tier kind --smoke                                    # a first answer, for a pull request
   conformance run --tier kind --quick                                    # the six behaviors in depth, and every feature
   conformance run --tier kind --service-cidr 10.96.0.0/24                # one Service CIDR
-  conformance run --tier cluster --context staging                       # a cluster that you have
+  conformance run --context staging --smoke                              # a cluster that you have
   conformance run --tier cluster --focus proxy-affinity-timeout --keep   # one requirement, keeping what fails
   conformance run --fault lower-band-first --focus 'alloc-*'             # see a failure, without a cluster`,
 	}

@@ -33,6 +33,7 @@ import (
 type clusterTier struct {
 	kubeconfig      string
 	contextName     string
+	impersonate     string
 	outsideFile     string
 	allowDisruptive bool
 	cidrPool        []string
@@ -68,6 +69,9 @@ func (t *clusterTier) validate(f *runFlags) error {
 	}
 	if err := t.policy.parse(); err != nil {
 		return usage("%w", err)
+	}
+	if t.impersonate != "" && (t.commands.create != "" || cmp.Or(t.kubeconfig, kubeconfig.Default()) == "") {
+		return usage("--as needs a kubeconfig of your own; pass --kubeconfig, and no --cluster-command")
 	}
 	if err := t.commands.validate(f); err != nil || t.commands.create != "" {
 		return err
@@ -122,7 +126,8 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		resumes = p.Earlier.Parts[0].Cluster
 	}
 	o := cluster.Options{
-		Kubeconfig: t.kubeconfig, Context: t.contextName, AgentImage: f.agentImage, AllowDisruptive: t.allowDisruptive, Disposable: t.disposable,
+		Kubeconfig: t.kubeconfig, Context: t.contextName, As: t.impersonate,
+		AgentImage: f.agentImage, AllowDisruptive: t.allowDisruptive, Disposable: t.disposable,
 		Tier: t.tierNameInReport, Shard: p.Shard, Fenced: t.kindName != "", NoLoadBalancers: t.kindName != "" && t.deletedAfterRun && !t.ranSetUpCommand,
 	}
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
@@ -202,7 +207,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if t.commands.create != "" {
 		return t.provisionWithCommands(f, p)
 	}
-	source := kubeconfig.Source{Files: t.kubeconfig, Context: t.contextName}
+	source := kubeconfig.Source{Files: t.kubeconfig, Context: t.contextName, As: t.impersonate}
 	f.bundle.AddCluster(ctx, source, t.outsideFile)
 	c, err := t.open(ctx, f, p)
 	if err != nil {

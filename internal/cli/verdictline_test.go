@@ -47,7 +47,9 @@ func TestAPartialScopeStandsBesideEveryVerdict(t *testing.T) {
 func TestVerifyTellsACustomerWhatFailed(t *testing.T) {
 	t.Parallel()
 	for name, wanted := range map[string][]string{
-		"cilium/v1.20.2/kind":                 {"not signed", "MUST requirements failed: proxy-", "\nverdict: non-conformant (proxy only", " (MUST): "},
+		"cilium/v1.20.2/kind": {
+			"not signed", "MUST requirements failed: with ", "\nverdict: non-conformant (proxy only", "Nodes cannot reach the external IP.",
+		},
 		"k0s/v1.36.3+k0s.2-modified/iptables": {"\nverdict: conformant, ", " 41 min 17 s"},
 	} {
 		path, err := filepath.Abs(filepath.Join("..", "..", "reports", name, "bundle.tar.gz"))
@@ -59,6 +61,10 @@ func TestVerifyTellsACustomerWhatFailed(t *testing.T) {
 			if code != report.ExitConformant || !strings.Contains(stdout, want) || strings.Contains(stdout, "exit code") {
 				t.Errorf("%s: exit code %d, want %q in\n%s%s", name, code, want, stdout, stderr)
 			}
+		}
+		_, _, code = runConformance(t, t.TempDir(), "report", "verify", "--require-conformant", path)
+		if (code == report.ExitNonConformant) != strings.HasPrefix(name, "cilium") {
+			t.Errorf("%s: exit code %d with --require-conformant", name, code)
 		}
 	}
 }

@@ -13,12 +13,29 @@ import (
 )
 
 func newVersion() *cobra.Command {
-	return &cobra.Command{
+	short, format := false, "text"
+	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "print the suite version and identify its requirement catalogue",
 		Args:  rejectArguments,
-		Run:   func(cmd *cobra.Command, _ []string) { printVersion(cmd.OutOrStdout()) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch out := cmd.OutOrStdout(); {
+			case format == "json":
+				digest := publications.Digest()
+				return printJSON(out, map[string]string{"version": buildversion.String(), "catalogue": digest, "catalogueVersion": catalogues.Name(digest)})
+			case format != "text":
+				return usage("--format %s: must be text or json", format)
+			case short:
+				fmt.Fprintln(out, buildversion.String())
+			default:
+				printVersion(out)
+			}
+			return nil
+		},
 	}
+	cmd.Flags().BoolVar(&short, "short", false, "print only the suite version")
+	addFormatFlag(cmd, &format, "text or json")
+	return cmd
 }
 
 func printVersion(out io.Writer) {

@@ -214,7 +214,8 @@ func (u *baselineUpdate) entryOf(m *baselineRun, matches func(*baselineEntry) bo
 func (u *baselineUpdate) entryFor(m *baselineRun, id spec.ID, symptom string) *baselineEntry {
 	e := u.entryOf(m, func(e *baselineEntry) bool { return e.Requirement == id && e.acceptsNothing() })
 	if e == nil {
-		e = &baselineEntry{Expectation: Expectation{Requirement: id, Reason: strings.TrimSuffix("Not triaged: "+symptom, ": "), Own: true}}
+		reason := strings.TrimSpace(cmp.Or(cmp.Or(m.BugTitles(id)...), symptom) + " (Not triaged)")
+		e = &baselineEntry{Expectation: Expectation{Requirement: id, Reason: reason, Own: true}}
 		u.entries = append(u.entries, e)
 	}
 	e.Listed, e.changed = false, true

@@ -1,12 +1,15 @@
 package report
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/explain"
+	"github.com/service-conformance/conformance/internal/result/title"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -75,13 +78,13 @@ func withoutCases(failures []failure, drop func(*bug.Case) bool) (left []failure
 }
 
 // showsBug reports whether a failed case of f matches b.
-func (f failure) showsBug(b bug.Bug) bool {
+func (f failure) showsBug(b titledBug) bool {
 	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
 }
 
 // mayShowBug is like showsBug, but also takes f for a failure of the requirement of its entry in the user's expectations file. A run does not
 // diagnose an expected failure, so it may report that failure under another requirement than a run without the file does.
-func (f failure) mayShowBug(b bug.Bug) bool {
+func (f failure) mayShowBug(b titledBug) bool {
 	x := f.knownDeviation()
 	return f.showsBug(b) || x != nil && x.Own && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(x.Requirement, c) })
 }
@@ -101,17 +104,25 @@ func (r *Report) group(failures []failure, catalogue *spec.Catalogue) []explain.
 	var all []explain.Failure
 	for _, f := range failures {
 		all = append(all, explain.Failure{
-			Outcome: f.Outcome, Check: f.checkIndex, ServiceCIDR: f.check.ServiceCIDR, Cases: f.cases, Main: f.check.Requirements[0] == f.Requirement,
+			Outcome: f.Outcome, Check: f.checkIndex, ServiceCIDR: f.check.ServiceCIDR, Title: checkid.Title(f.check.Check),
+			Cases: f.cases, Main: f.check.Requirements[0] == f.Requirement,
 		})
 	}
 	return explain.Group(all, r.passes(), catalogue)
 }
 
-// bugsOf returns the patterns by which the bugs behind some failures are recognized in another report.
-func (r *Report) bugsOf(failures []failure) (bugs []bug.Bug) {
+// titledBug is the pattern by which a bug is recognized in another report, with its title.
+type titledBug struct {
+	bug.Bug
+	title string
+}
+
+// bugsOf returns the bugs behind some failures.
+func (r *Report) bugsOf(failures []failure) (bugs []titledBug) {
+	passes := r.passes()
 	described := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return len(f.cases) == 0 || f.check.lacksFacts })
 	for _, b := range r.group(described, r.catalogue()) {
-		bugs = append(bugs, b.Bug)
+		bugs = append(bugs, titledBug{b.Bug, title.Of(&b, passes)[0].String()})
 	}
 	return bugs
 }
@@ -127,20 +138,31 @@ func (r *Report) unexpectedBugs(catalogue *spec.Catalogue) []explain.Bug {
 
 // failureViews returns an entry for each unexpected bug, MUSTs first.
 func (r *Report) failureViews() (views []failureView) {
+	passes := r.passes()
 	for _, b := range r.unexpectedBugs(r.catalogue()) {
 		var checks []*CheckVerdict
+		titles := title.Of(&b, passes)
 		for _, f := range b.Failures {
-			if f.Requirement == b.Requirement {
+			if f.Requirement == b.Requirement && slices.Contains(titles[0].Checks, f.Check) { // the entry shows what its title says
 				checks = append(checks, r.Checks[f.Check].For(b.Requirement))
 			}
 		}
 		sortByReproductionEffort(checks, b.Requirement)
 		v := r.failureView(b.Requirement, checks)
-		v.symptom = b.Symptom
+		v.symptom, v.title = b.Symptom, titles[0]
+		v.otherTitles = distinctTitles(titles)[1:]
 		for _, f := range b.Failures {
+			name := checkid.Title(r.Checks[f.Check].Check)
+			if f.Requirement == b.Requirement && name != checkid.Title(v.Check.Check) && !slices.Contains(v.OtherChecks, name) {
+				v.OtherChecks = append(v.OtherChecks, name)
+			}
 			if f.Requirement != b.Requirement && !slices.Contains(v.Also, f.Requirement) {
 				v.Also = append(v.Also, f.Requirement)
 			}
+		}
+		v.anchor = "failure-" + string(b.Requirement)
+		if slices.ContainsFunc(views, func(other failureView) bool { return other.anchor == v.anchor }) {
+			v.anchor += fmt.Sprint("-", len(views)+1)
 		}
 		views = append(views, v)
 	}

@@ -38,7 +38,7 @@ func TestTheRequirementsViewHasWhatWasSelectedAndNamesWhatIsBroken(t *testing.T)
 	}
 	red := slices.DeleteFunc(cases, func(j junitCase) bool { return j.Failure == nil && j.Error == nil })
 	if len(red) != 1 || red[0].Name != string(id)+": "+spec.Default().Get(id).Statement || red[0].Classname != "requirements.traffic-policies" ||
-		!strings.HasPrefix(red[0].Failure.Message, "pod on a to cluster IP: expected") || !strings.Contains(red[0].Failure.Text, "Rerun") {
+		!strings.HasPrefix(red[0].Failure.Message, "The proxy ") || !strings.Contains(red[0].Failure.Text, "Rerun") {
 		t.Errorf("red cases: %+v", red)
 	}
 	if twice, _ := path.Match("junit*.xml", RequirementsFile); twice {

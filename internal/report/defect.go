@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -34,7 +35,8 @@ func (r *Report) Defect(id spec.ID, script []byte) ([]byte, error) {
 	}
 	requirement := spec.Default().Get(id)
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s does not meet: %s\n\n## Documented behavior\n\n%s (%s)\n\n", MarkdownText(r.Accused(id)), MarkdownText(requirement.Statement), MarkdownText(requirement.Statement), requirement.Level)
+	fmt.Fprintf(&b, "# %s: %s\n\n## Documented behavior\n\n%s (%s)\n\n",
+		MarkdownText(r.Accused(id)), MarkdownText(cmp.Or(r.BugTitles(id)...)), MarkdownText(requirement.Statement), requirement.Level)
 	for _, s := range spec.Default().References(requirement) {
 		name := s.Document.Title
 		if s.Section != "" {

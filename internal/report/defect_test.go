@@ -23,7 +23,8 @@ func TestADefectIsToldToItsMaintainers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"# kube-proxy v1.37.1 in nftables mode does not meet: ", "](https://", "reaches itself", "It is dropped.", "Source: proxier.go 12", "https://example.org/1",
+		"# kube-proxy v1.37.1 in nftables mode: The proxy does not reach itself.",
+		"](https://", "reaches itself", "It is dropped.", "Source: proxier.go 12", "https://example.org/1",
 		"\n````bash\necho '```'\n````\n", "--focus 'proxy-hairpin:?reaches itself'", "- etcd: 3.7.0", "- seed: 7",
 	} {
 		if !strings.Contains(string(text), want) {

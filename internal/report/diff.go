@@ -39,7 +39,7 @@ type Change struct {
 	New string `json:"new"`
 	// Why is the new report's explanation of its verdict.
 	Why string `json:"why,omitempty"`
-	// Bug describes the bug that is new, fixed or no longer tested. The changes that one bug causes have the same text.
+	// Bug is the title of the bug that is new, fixed or no longer tested. The changes that one bug causes have the same text.
 	Bug string `json:"bug,omitempty"`
 	// Untried marks a failure of cases that the old run did not try. It counts as a regression, but the bug may be old.
 	Untried bool `json:"untried,omitempty"`
@@ -172,20 +172,35 @@ func ComparisonNotes(old, now *Report) (notes []string) {
 	return notes
 }
 
-// ChangesMarkdown renders the changes as Markdown, for a pull request.
-func ChangesMarkdown(old, now *Report, changes []Change) string {
+// ChangesMarkdown renders the changes as Markdown, for a pull request. lead is Markdown that precedes the table of requirements.
+func ChangesMarkdown(old, now *Report, changes []Change, lead string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), summarizeBugCounts(changes), label(now.Verdict), label(old.Verdict))
 	for _, note := range ComparisonNotes(old, now) {
 		fmt.Fprintf(&b, "\nNote: %s.\n", note)
 	}
+	if lead != "" {
+		b.WriteString("\n" + lead + "## Details\n")
+	}
 	for _, line := range BehaviorChanges(old, now) {
 		fmt.Fprintf(&b, "\nChange of behavior: %s\n", MarkdownText(line))
 	}
+	var rows []Change
+	for _, heading := range []string{headingNewBug, headingNotTriedBefore, headingFixedBug, headingNoLongerTested, headingOtherChange} {
+		listed, absent := splitAbsent(heading, changes)
+		rows = append(rows, listed...)
+		for _, line := range absent {
+			fmt.Fprintf(&b, "\n%s.\n", line)
+		}
+	}
+	changes = rows
 	if len(changes) > 0 {
 		b.WriteString("\n| change | requirement | level | before | after | details |\n|---|---|---|---|---|---|\n")
 	}
 	for i, c := range changes {
+		if isBugHeading(c.heading()) {
+			c.Why = cmp.Or(c.Bug, c.Why)
+		}
 		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.heading(), c.Requirement, c.Level, c.Results()[0], c.Results()[1], MarkdownText(c.Why))
 		if b.Len()+len(row) > maxMarkdownSize-1<<10 {
 			fmt.Fprintf(&b, "\nAnd %d more.\n", len(changes)-i)

@@ -114,7 +114,7 @@ func (d *bugDiff) addFixedBugs() {
 	failures := d.old.failures
 	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotProvenFixed(f, d.old) == "" })
 	open = append(open, d.now.failures...)
-	fixed := slices.DeleteFunc(d.old.bugsOf(failures), func(b bug.Bug) bool {
+	fixed := slices.DeleteFunc(d.old.bugsOf(failures), func(b titledBug) bool {
 		return slices.ContainsFunc(open, func(f failure) bool { return f.mayShowBug(b) })
 	})
 	for _, f := range failures {
@@ -169,8 +169,8 @@ func (d *bugDiff) setBugNames(r *Report, failures []failure) {
 	}
 }
 
-func (c *Change) setBugName(b bug.Bug) {
-	c.Bug = cmp.Or(c.Bug, fmt.Sprintf("%s: %s", b.Requirement, b.Describe()))
+func (c *Change) setBugName(b titledBug) {
+	c.Bug = cmp.Or(c.Bug, b.title)
 }
 
 const (
@@ -214,6 +214,36 @@ func changesUnderHeading(heading string, changes []Change) (groups [][]Change) {
 	return groups
 }
 
+// maxListedAbsent is the most requirements of a suite that are listed one by one although a report lacks them.
+const maxListedAbsent = 10
+
+// splitAbsent returns the changes under a heading. If one report lacks many requirements of a suite, a line that counts them replaces them.
+func splitAbsent(heading string, changes []Change) (listed []Change, lines []string) {
+	absence := func(c Change) string {
+		q := spec.Default().Get(c.Requirement)
+		switch {
+		case q == nil || isBugHeading(heading) || c.Kind == Regression:
+		case c.New == verdictNotInReport:
+			return fmt.Sprintf("of the suite %s are not in the new report", q.Area)
+		case c.Old == verdictNotInReport:
+			return fmt.Sprintf("of the suite %s are only in the new report", q.Area)
+		case c.Old == string(result.NotApplicable):
+			return fmt.Sprintf("of the suite %s apply only in the new report", q.Area)
+		case c.New == string(result.NotApplicable):
+			return fmt.Sprintf("of the suite %s no longer apply", q.Area)
+		}
+		return ""
+	}
+	for _, g := range groupBy(slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.heading() != heading }), absence) {
+		if absence(g[0]) == "" || len(g) <= maxListedAbsent {
+			listed = append(listed, g...)
+		} else {
+			lines = append(lines, fmt.Sprintf("%d requirements %s; --format json lists them", len(g), absence(g[0])))
+		}
+	}
+	return listed, lines
+}
+
 func summarizeBugCounts(changes []Change) string {
 	if len(changes) == 0 {
 		return "no verdict changed"
@@ -239,15 +269,19 @@ func WriteChanges(w io.Writer, p Palette, changes []Change, behavior ...string) 
 		{headingNewBug, "New bugs", p.Red}, {headingNotTriedBefore, "Failures in cases that the old run did not try", p.Yellow},
 		{headingFixedBug, "Fixed bugs", p.Green}, {headingNoLongerTested, "No longer tested", p.Yellow}, {headingOtherChange, "Other changes", ""},
 	} {
-		groups, lastWhy := changesUnderHeading(section.heading, changes), ""
-		if len(groups) == 0 {
+		listed, absent := splitAbsent(section.heading, changes)
+		groups, lastWhy := changesUnderHeading(section.heading, listed), ""
+		if len(groups)+len(absent) == 0 {
 			continue
 		}
 		fmt.Fprintf(w, "%s%s%s\n", section.color, section.title, p.Reset)
+		for _, line := range absent {
+			fmt.Fprint(w, Wrapped("  ", "    ", line))
+		}
 		for _, g := range groups {
 			indent := "  "
 			if g[0].Bug != "" && isBugHeading(section.heading) {
-				fmt.Fprintf(w, "  %s\n", visible(g[0].Bug))
+				fmt.Fprint(w, Wrapped("  ", "      ", g[0].Bug))
 				indent = "    "
 			}
 			for i, c := range g {

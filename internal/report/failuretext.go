@@ -110,6 +110,11 @@ func wrapWithPrefixes(firstPrefix, laterPrefix, text string) (lines []string) {
 	return lines
 }
 
+// Wrapped returns text as lines for a terminal. It starts the first with firstPrefix, and the others with laterPrefix.
+func Wrapped(firstPrefix, laterPrefix, text string) string {
+	return strings.Join(wrapWithPrefixes(firstPrefix, laterPrefix, text), "\n") + "\n"
+}
+
 // wrap breaks text into lines at spaces. width limits the first line, and laterWidth the other lines. A word that is too long for a line is
 // broken only after a comma.
 func wrap(text string, width, laterWidth int) (lines []string) {

@@ -47,12 +47,12 @@ func TestAFailedShouldSaysWhichMustItLeavesUnknown(t *testing.T) {
 func TestJUnitErrorsHaveABodyAndPassesNoOutput(t *testing.T) {
 	must := requirement(t, spec.Must)
 	unknown := CheckVerdict{Result: resultOf(must, "a", result.Unknown), Effect: result.Unknown}
-	if j := unknown.junit(); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
+	if j := unknown.junit(""); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
 		t.Errorf("an unknown check: %+v", j.Error)
 	}
 	passed := CheckVerdict{Result: resultOf(must, "b", result.Conformant)}
 	passed.Evidence = []result.Evidence{{Name: "n", Value: "v"}}
-	if j := passed.junit(); j.Output != "" {
+	if j := passed.junit(""); j.Output != "" {
 		t.Errorf("a check that passed has the output %q", j.Output)
 	}
 }

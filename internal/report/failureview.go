@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/nodenames"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/title"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -41,6 +42,12 @@ type failureView struct {
 
 	// symptom describes the main wrong result. It is empty if the report's format is too old to record one.
 	symptom bug.Pattern
+	// title is set if the view stands for a bug, and not only for the failure of one check.
+	title title.Title
+	// otherTitles tell of what else goes wrong in the failures of the bug.
+	otherTitles []string
+	// anchor identifies the entry in report.html.
+	anchor string
 	// allCases lists the cases shown in the table, and failedCases only those that failed.
 	allCases, failedCases []verdict.Case
 	message               string
@@ -68,8 +75,8 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 	v := views[0]
 	for _, other := range views[1:] {
 		v.unreachedMusts = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.unreachedMusts, other.unreachedMusts))))
-		if title := checkid.Title(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
-			v.OtherChecks = append(v.OtherChecks, title)
+		if name := checkid.Title(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, name) {
+			v.OtherChecks = append(v.OtherChecks, name)
 		}
 		v.hasScript = v.hasScript || other.hasScript
 	}
@@ -399,18 +406,6 @@ func (v *failureView) sentence() string {
 		text = c.Subject + ": " + text
 	}
 	return visible(strings.Join(strings.Fields(text), " "))
-}
-
-// shortSentence is like sentence, but omits the API server's message if the text would be too long for the summary.
-func (v *failureView) shortSentence() string {
-	if len(v.failedCases) == 0 || len(v.sentence()) <= maxSummarySentenceLength {
-		return v.sentence()
-	}
-	c := &v.failedCases[0]
-	if status, ok := strings.CutPrefix(c.Facts.Observed, "http-"); ok && c.Subject != "" {
-		return visible(fmt.Sprintf("%s: expected %s, observed status %s", c.Subject, observationText(&c.Expected), status))
-	}
-	return v.sentence()
 }
 
 // relatedDetails returns the "Also" section, which lists the other requirements and checks that the failure affects.

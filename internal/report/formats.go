@@ -39,6 +39,7 @@ var Formats = []Format{
 	{"requirements", RequirementsFile, true, (*Report).RequirementsJUnit, "JUnit by requirement"},
 	{"requirement-ids", "junit_requirements.xml", false, (*Report).requirementIDsJUnit, "JUnit by requirement, named by ID only"},
 	{"prow", JUnitFile, false, (*Report).prowJUnit, "JUnit by check, with retries as Prow shows flakes"},
+	{"csv", "requirements.csv", false, (*Report).CSV, "a row for each requirement, for a spreadsheet"},
 	{MetricsFormat, MetricsFile, false, (*Report).Metrics, "OpenMetrics"},
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
@@ -71,7 +72,7 @@ type pageView struct {
 	Problems, Rows    []summaryRow
 	CIDRs, MoreCIDRs  []cidrPicture
 	Failures          []pageFailure
-	Facts             []runProperty
+	Facts, Cover      []runProperty
 	Suites            []string
 	Features          []string
 	Verdicts          []string
@@ -83,15 +84,21 @@ type pageView struct {
 type pageFailure struct {
 	failureView
 	Related []detail
-	Title   string
+	// Title is that of the check, and Bug that of the bug.
+	Title, Bug, Anchor string
 }
 
+// maxPageFailures limits the entries of the page. Any further bug is still shown under its requirement.
+const maxPageFailures = 50
+
 func newPageFailures(views []failureView) (all []pageFailure) {
-	for _, v := range views[:min(len(views), maxListedFailures)] {
+	for _, v := range views[:min(len(views), maxPageFailures)] {
 		if v.Table != nil {
 			v.Findings = slices.Concat(v.Table.Legend, v.Findings)
 		}
-		all = append(all, pageFailure{v, v.relatedDetails(fullLimits), result.DisplayName(checkid.Title(v.Check.Check), v.Check.ServiceCIDR)})
+		v.Findings = appendDetail(slices.Clip(v.Findings), "Related", v.otherTitles...)
+		check := result.DisplayName(checkid.Title(v.Check.Check), v.Check.ServiceCIDR)
+		all = append(all, pageFailure{v, v.relatedDetails(fullLimits), check, v.title.String(), v.anchor})
 	}
 	return all
 }
@@ -161,7 +168,7 @@ func (r *Report) HTML() ([]byte, error) {
 	if r.Submitter != nil {
 		v.Name = o.Subject
 	}
-	v.Caveats, v.ScopeLimits = o.caveats(), r.scopeLimits()
+	v.Caveats, v.ScopeLimits, v.Cover = o.caveats(), r.scopeLimits(), r.coverProperties(&o)
 	for _, row := range r.summary() {
 		if row.Class == "bad" || row.Class == "unknown" {
 			v.Problems = append(v.Problems, row)
@@ -253,6 +260,21 @@ func formatConvergenceTimes(all []result.Convergence) string {
 		texts = append(texts, text)
 	}
 	return strings.Join(texts, "; ")
+}
+
+// coverProperties returns what the first printed page tells a customer: who, what, when, and the scope.
+func (r *Report) coverProperties(o *Overview) (all []runProperty) {
+	s := cmp.Or(r.Submitter, &Submitter{})
+	for _, p := range [][2]string{
+		{"organization", strings.TrimSpace(s.Organization + " " + s.URL)}, {"contact", strings.Join(s.Contact, ", ")}, {"subject", o.Title},
+		{"started", r.Started.Format(time.DateOnly)}, {"scope", o.Scope}, {"suite", r.SuiteVersion}, {"catalogue", o.Catalogue},
+		{"submitter-notes", s.Notes},
+	} {
+		if p[1] != "" {
+			all = append(all, runProperty{p[0], words.Say(p[0]).String(), p[1]})
+		}
+	}
+	return all
 }
 
 func (r *Report) runProperties() (all []runProperty) {

@@ -105,13 +105,13 @@ func (r *Report) JUnit() ([]byte, error) { return r.junitFile(r.junitSuites()) }
 
 func (r *Report) junitSuites() []junitSuite {
 	var suites []junitSuite
-	properties := r.properties()
+	properties, titles := r.properties(), r.titlesByCheck()
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		if len(suites) == 0 || suites[len(suites)-1].Name != c.Suite {
 			suites = append(suites, r.junitSuite(c.Suite, properties))
 		}
-		j := c.junit()
+		j := c.junit(titles[i])
 		if r.stoppedAfterFailure() && r.hasReason(c, verdict.Interrupted) {
 			j.skipError()
 		}
@@ -124,8 +124,8 @@ func (r *Report) junitSuites() []junitSuite {
 	return append(suites, r.unexpected(), r.asAWhole())
 }
 
-// junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
-func (c *CheckVerdict) junit() junitCase {
+// junit is the test case of a check. Its name and its class stay the same when a sentence is reworded. title is that of its bug, if any.
+func (c *CheckVerdict) junit(title string) junitCase {
 	j := junitCase{Classname: "conformance." + c.Suite}
 	if c.Verdict != result.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
 		j.Output = c.aboutText() + evidenceText(&c.Result)
@@ -140,14 +140,14 @@ func (c *CheckVerdict) junit() junitCase {
 	skipped := func(why, text string) { j.Skipped = &junitMessage{Message: printable(why), Text: printable(text)} }
 	switch {
 	case c.Effect == result.NonConformant:
-		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(result.NonConformant), Text: printable(c.junitBody())}
+		j.Failure = &junitMessage{Message: printable(cmp.Or(title, c.Line())), Type: string(result.NonConformant), Text: printable(c.junitBody())}
 	case c.Effect == result.Unknown:
 		why := cmp.Or(oneLine(c.alsoUnknown(c.Requirements...)), c.Line())
 		j.Error = &junitMessage{Message: printable(why), Type: string(result.Unknown), Text: printable(c.junitBody())}
 	case c.KnownDeviation != nil:
 		skipped("known deviation: "+oneLine(c.KnownDeviation.Reason), c.junitBody())
 	case c.Verdict == result.NonConformant:
-		skipped(c.Line()+" (only a SHOULD)", c.junitBody())
+		skipped(cmp.Or(title, c.Line())+" (only a SHOULD)", c.junitBody())
 	case c.Verdict == result.Unknown:
 		skipped("inconclusive, but only a SHOULD: "+c.Reason, "")
 	case c.Verdict == result.NotJudged:

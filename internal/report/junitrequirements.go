@@ -84,7 +84,7 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil })
 	if len(checks) > 0 {
 		view := r.failureView(v.ID, checks)
-		m.Message, m.Text = printable(view.sentence()), printable(view.text(Palette{}, fullLimits))
+		m.Message, m.Text = printable(strings.Join(r.BugTitles(v.ID), " ")), printable(view.text(Palette{}, fullLimits))
 	}
 	status := qualifiedResult(v.Verdict).String()
 	switch {

@@ -146,7 +146,7 @@ func TestJUnitAndTheSummaryAgreeWithTheExitCode(t *testing.T) {
 func TestAFailedMustIsAJUnitFailureBesideAnyOther(t *testing.T) {
 	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		for _, c := range Build(r.Run, r.results).Checks {
-			if c.Check == r.checkThatFailedMust() && c.junit().Failure == nil {
+			if c.Check == r.checkThatFailedMust() && c.junit("").Failure == nil {
 				t.Errorf("%s is %s, and no failure in JUnit", c.Check, c.Verdict)
 			}
 		}

@@ -18,6 +18,9 @@ func (r *Report) Markdown() ([]byte, error) {
 	var b strings.Builder
 	o := r.Overview()
 	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(r.withScope(r.headline()).String()), MarkdownText(r.Sentence()))
+	if s := r.Submitter; s != nil && s.Notes != "" {
+		fmt.Fprintf(&b, "Notes of the submitter: %s\n\n", MarkdownText(truncateText(s.Notes, maxMarkdownSize/32)))
+	}
 	r.writeMarkdownSummary(&b)
 	// Later runs look for this line to recognize the file as generated and safe to overwrite.
 	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
@@ -80,7 +83,7 @@ func (r *Report) writeMarkdownFailures(b *strings.Builder) {
 		if i == 0 {
 			b.WriteString("\n## Failures\n")
 		}
-		fmt.Fprintf(b, "\n<pre>\n%s</pre>\n", text)
+		fmt.Fprintf(b, "\n### %s\n\n<pre>\n%s</pre>\n", MarkdownText(v.title.String()), text)
 	}
 }
 
@@ -113,7 +116,7 @@ func (r *Report) writeRequirementTable(b *strings.Builder, title string, include
 		if known := spec.Default().Get(v.ID); known != nil {
 			statement = known.Statement
 		}
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", v.ID, v.Level, MarkdownText(statement), MarkdownText(r.Why(v.ID, v.Verdict))))
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", v.ID, v.Level, MarkdownText(statement), MarkdownText(r.Finding(&v))))
 	}
 	if len(rows) == 0 {
 		return

@@ -45,7 +45,7 @@ func TestWhatWasNotJudgedIsTold(t *testing.T) {
 		},
 		"beside what is not met": {
 			[]result.Result{resultOf(met, "a", result.NonConformant), notTestedResult(other, "b")}, &Selection{}, result.NonConformant, result.NonConformant, Counts{NonConformant: 1, NotJudged: 1},
-			"non-conformant; 1 MUST requirement failed: alloc-unique", ExitNonConformant,
+			"non-conformant; 1 MUST requirement failed: " + untitledBug(spec.AllocUnique), ExitNonConformant,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -27,13 +27,23 @@ func Open(path string) (*Report, error) {
 			return nil, fmt.Errorf("read report: %s contains no %s", folder, JSONFile)
 		}
 	}
-	data, err := readBounded(path)
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("read report: %w", err)
+	}
+	defer f.Close()
+	return Read(path, f)
+}
+
+// Read reads report.json from a stream. name is used in errors.
+func Read(name string, in io.Reader) (*Report, error) {
+	data, err := readWithinLimits(name, in)
 	if err != nil {
 		return nil, err
 	}
 	r, err := Decode(data)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return r, nil
 }
@@ -44,12 +54,16 @@ func readBounded(path string) ([]byte, error) {
 		return nil, fmt.Errorf("read report: %w", err)
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxReportSize+1))
+	return readWithinLimits(path, f)
+}
+
+func readWithinLimits(name string, in io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(in, maxReportSize+1))
 	if err == nil {
 		err = checkLimits(data)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
+		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
 	return data, nil
 }

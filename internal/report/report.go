@@ -105,6 +105,8 @@ type Submitter struct {
 	Contact []string `json:"contact"`
 	// Variant distinguishes configurations of one version, such as a mode or a storage backend.
 	Variant string `json:"variant,omitempty"`
+	// Notes are the submitter's own words for readers, such as how to repeat the run.
+	Notes string `json:"notes,omitempty"`
 }
 
 // EndedProgram is a program that ended by itself while it should have run.
@@ -330,7 +332,7 @@ func (r *Report) verdictLine(line string) string {
 		line += fmt.Sprintf(", and %d more", n)
 	}
 	if musts := r.failedAt(spec.Must); len(musts) > 0 {
-		line += fmt.Sprintf("; %s failed: %s", counted(len(musts), "MUST requirement"), shortList(musts, maxSummaryIDs))
+		line += fmt.Sprintf("; %s failed: %s", counted(len(musts), "MUST requirement"), cmp.Or(r.firstBug(), shortList(musts, maxSummaryIDs)))
 	} else if others := r.failedAt(spec.Should, spec.May); len(others) > 0 {
 		line += "; also failed: " + shortList(others, maxSummaryIDs)
 	}

@@ -32,6 +32,12 @@ func requirement(t *testing.T, level spec.Level) spec.ID {
 	return ""
 }
 
+// untitledBug is how a verdict names a bug of the API server whose check has no usable title.
+func untitledBug(id spec.ID) string {
+	rule, _, _ := strings.Cut(spec.Default().Get(id).Statement, ". ")
+	return `the API server breaks the rule "` + strings.TrimSuffix(rule, ".") + `" (` + string(id) + ")"
+}
+
 func resultOf(id spec.ID, name string, v result.Verdict) result.Result {
 	r := result.Result{Suite: "allocation", Check: string(id) + ": " + name, Requirements: []spec.ID{id}, Verdict: v}
 	switch v {

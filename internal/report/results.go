@@ -99,7 +99,7 @@ func (r *Report) grounds() words.Phrase {
 	tested := n.Decided() + n.Unknown
 	switch v := r.Conclusion(); {
 	case len(r.newFailures()) > 0:
-		return verbatim(formatIDList(r.newFailures()))
+		return verbatim(r.firstBug())
 	case r.hasOnlyKnownFailures():
 		return words.Say("grounds-expected", len(r.knownFailures()))
 	case v == InPart && len(r.retryItems()) > 0:

@@ -129,7 +129,8 @@ func TestTheSummaryCountsOutages(t *testing.T) {
 func TestAnOldTrafficFailureKeepsWhatWasExpectedAndObserved(t *testing.T) {
 	old := resultOf(spec.ProxyAffinityTimeout, "a", result.NonConformant)
 	old.Failure.Cases = []result.CaseSeen{{Met: true}, {Clients: "pod a", To: []string{"10.96.0.7:80"}, Expected: "refused", Observed: "dropped"}}
-	if text := renderAllFormats(t, Build(Run{}, []result.Result{old}))["text"]; !strings.Contains(text, "pod a to 10.96.0.7:80: expected refused, observed dropped") {
+	text := Build(Run{}, []result.Result{old}).Why(spec.ProxyAffinityTimeout, result.NonConformant)
+	if !strings.Contains(text, "pod a to 10.96.0.7:80: expected refused, observed dropped") {
 		t.Error(text)
 	}
 }

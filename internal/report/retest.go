@@ -178,8 +178,8 @@ func (m *retester) whyNotProvenFixed(f failure, other *retester) string {
 	return m.whyNotTried(c, f, other.samples())
 }
 
-// withoutCasesOfOtherFailures drops the cases of f that break another requirement, which fails on its own in this run.
-// A scenario that meets two bugs can list the probes of both under one.
+// withoutCasesOfOtherFailures returns f with only the cases of its own bug. A scenario that meets two bugs can list the probes of both
+// under one requirement. A case belongs to the other bug if it breaks another requirement, and this run reports a failure of that one.
 func (m *retester) withoutCasesOfOtherFailures(f failure) failure {
 	f.cases = slices.DeleteFunc(slices.Clone(f.cases), func(c bug.Facts) bool {
 		return c.Breaks != f.Requirement && hasFailureOf(m.failures, c.Breaks)
@@ -207,7 +207,7 @@ func (m *retester) provenFixedByDedicatedChecks(f failure, other *retester) bool
 // splitRegressions splits the failed requirements into regressions, whose bug an earlier run would have found, and those that it did not test for.
 func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) (regressed, untried []spec.ID) {
 	earlier := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return !tried(f) })
-	bugs := slices.DeleteFunc(r.bugsOf(failures), func(b bug.Bug) bool {
+	bugs := slices.DeleteFunc(r.bugsOf(failures), func(b titledBug) bool {
 		return !slices.ContainsFunc(earlier, func(f failure) bool { return f.showsBug(b) })
 	})
 	for _, f := range failures {

@@ -172,7 +172,7 @@ func TestTheVerdictNamesTheRoots(t *testing.T) {
 		}
 		var text strings.Builder
 		r.WriteSummary(&text, Palette{})
-		if want != "" && !strings.Contains(text.String(), "   "+string(r.Roots[0].Requirement)) {
+		if want != "" && !strings.Contains(text.String(), `failed             The implementation breaks the rule "`+string(r.Roots[0].Requirement)) {
 			t.Errorf("the summary does not name the first root:\n%s", &text)
 		}
 	}

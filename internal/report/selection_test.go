@@ -40,9 +40,10 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 		code         int
 		line         string
 	}{
-		"all":                                {passes, whole, Expectations{}, result.Conformant, 0, "conformant (allocation only)"},
-		"a part":                             {passes, part, Expectations{}, InPart, 0, "conformant in part, 1 of 3 requirements tested"},
-		"a part that fails":                  {fails, part, Expectations{}, result.NonConformant, 1, "non-conformant; 1 MUST requirement failed: " + string(must)},
+		"all":    {passes, whole, Expectations{}, result.Conformant, 0, "conformant (allocation only)"},
+		"a part": {passes, part, Expectations{}, InPart, 0, "conformant in part, 1 of 3 requirements tested"},
+		"a part that fails": {fails, part, Expectations{}, result.NonConformant, 1,
+			"non-conformant; 1 MUST requirement failed: " + untitledBug(must)},
 		"a published deviation":              {fails, whole, excused, result.Conformant, 0, "conformant except for 1 known deviation (allocation only)"},
 		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "no new failures, 1 known from mine.yaml"},
 		"an expected failure that passes":    {passes, whole, Expectations{Deviations: own.Deviations, FailOnUnexpectedPass: true}, Unlisted, 1, "1 known deviation did not occur: update the list"},

@@ -29,11 +29,10 @@ type summaryItem struct {
 
 // Limits on the summary. The report files have the rest.
 const (
-	maxSummaryItems          = 5
-	maxSummaryFailures       = 10
-	maxSummaryIDs            = 3
-	maxSummarySentenceLength = 240
-	maxSummaryTextLength     = 600
+	maxSummaryItems      = 5
+	maxSummaryFailures   = 10
+	maxSummaryIDs        = 3
+	maxSummaryTextLength = 600
 )
 
 // String is the item in English.
@@ -67,7 +66,9 @@ func truncateItems(n int, items []summaryItem) []summaryItem {
 }
 
 // summary returns the non-empty rows that every format shows after the verdict and the behaviors.
-func (r *Report) summary() []summaryRow {
+func (r *Report) summary() []summaryRow { return r.summaryOf(maxSummaryFailures) }
+
+func (r *Report) summaryOf(maxBugs int) []summaryRow {
 	var leaks, notes []summaryItem
 	for _, note := range r.ExpectationNotes {
 		notes = append(notes, summaryItem{Text: verbatim(note)})
@@ -76,10 +77,11 @@ func (r *Report) summary() []summaryRow {
 		leaks = itemsOf(verbatim(r.ResidueLine()))
 	}
 	return slices.DeleteFunc([]summaryRow{
-		{"failed", "bad", r.failureItems()},
+		{"failed", "bad", r.failureItems(maxBugs)},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"retried", "unknown", truncateItems(maxSummaryItems, r.retryItems())},
-		{"known-deviation", "known", slices.Concat(r.skippedItems(), r.knownDeviationItems())},
+		{"expected-failure", "known", slices.Concat(r.skippedItems(), r.acceptedItems())},
+		{"known-deviation", "known", r.knownDeviationItems()},
 		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.admissionRestrictionItems(), r.outOfScopeItems())},
 		{"not-applicable", "na", r.notApplicableItems()},
 		{"of-requirements", "", r.countItems()},
@@ -91,14 +93,11 @@ func (r *Report) summary() []summaryRow {
 	}, func(row summaryRow) bool { return len(row.Items) == 0 })
 }
 
-func (r *Report) failureItems() (items []summaryItem) {
+func (r *Report) failureItems(maxBugs int) (items []summaryItem) {
 	reported := map[spec.ID]bool{}
-	for _, v := range r.failureViews() {
-		id, sentence := v.Requirement.ID, verbatim(v.shortSentence())
-		if len(v.failedCases) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > maxSummarySentenceLength { // if the sentence is missing details or too long, quote the requirement instead
-			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
-		}
-		item := summaryItem{Text: words.Say("labelled", r.idWithLevel(id), sentence), Anchor: "failure-" + string(id)}
+	for _, v := range r.distinctBugs() {
+		id := v.Requirement.ID
+		item := summaryItem{Text: words.Say("titled", verbatim(v.title.String()), r.idWithLevel(id)), Anchor: v.anchor}
 		if len(v.Also) > 0 {
 			item.Text = words.Say("aside", item.Text, words.Say("fail-with-it", len(v.Also)))
 		}
@@ -112,20 +111,22 @@ func (r *Report) failureItems() (items []summaryItem) {
 			items = append(items, summaryItem{Text: r.idWithLevel(v.ID), Anchor: string(v.ID)})
 		}
 	}
-	items = truncateItems(maxSummaryFailures, items)
+	if n := len(items) - maxBugs; n > 1 {
+		items = append(items[:maxBugs], summaryItem{Text: words.Say("n-more-bugs", n, HTMLFile), Anchor: "h-failures"})
+	}
 	for _, x := range r.UnexpectedPasses {
 		items = append(items, summaryItem{Text: words.Say("did-not-occur", x.Requirement, verbatim(x.Reason))})
 	}
 	return items
 }
 
-// idWithLevel returns the ID and level of a failed requirement. It also says if that level does not fail the run.
+// idWithLevel returns the ID and level of a failed requirement. If the run did not fail, it also says why not.
 func (r *Report) idWithLevel(id spec.ID) words.Phrase {
 	q := spec.Default().Get(id)
 	switch {
 	case q == nil:
 		return verbatim(string(id))
-	case q.Level == spec.Must, r.Selection.failsOnEveryLevel():
+	case q.Level == spec.Must, r.Selection.failsOnEveryLevel(), r.ExitCode() == ExitNonConformant:
 		return words.Say("aside", id, q.Level)
 	}
 	return words.Say("aside", id, words.Say("optional-level", q.Level))
@@ -191,16 +192,19 @@ func (r *Report) notApplicableItems() (items []summaryItem) {
 }
 
 func (r *Report) countItems() []summaryItem {
-	n := r.ResultCounts()
+	n, own := r.ResultCounts(), len(r.acceptedByUser())
 	var all []words.Phrase
 	for _, x := range []struct {
 		n      int
 		result string
-	}{{n.Conformant, "passed"}, {n.Unexcused(), "failed"}, {n.Unknown, "inconclusive"}, {n.KnownDeviations, ""}, {n.NotJudged, "not-tested"}, {n.NotApplicable, "not-applicable"}} {
+	}{
+		{n.Conformant, "passed"}, {n.Unexcused(), "failed"}, {n.Unknown, "inconclusive"}, {own, "n-expected"}, {n.KnownDeviations - own, "n-known"},
+		{n.NotJudged, "not-tested"}, {n.NotApplicable, "not-applicable"},
+	} {
 		switch {
 		case x.n == 0 && all != nil:
-		case x.result == "":
-			all = append(all, words.Count("n-known", x.n))
+		case strings.HasPrefix(x.result, "n-"):
+			all = append(all, words.Count(x.result, x.n))
 		default:
 			all = append(all, words.Say("n-with-result", x.n, words.Say(x.result)))
 		}
@@ -232,6 +236,8 @@ func (r *Report) profileItems() (items []summaryItem) {
 func (r *Report) profileNameWithCaveat(p *ProfileVerdict) words.Phrase {
 	name, tested := verbatim(string(p.Profile)), p.Requirements.Conformant+p.Requirements.NonConformant
 	switch {
+	case p.Verdict == result.Conformant && p.Requirements.Unexcused() > 0:
+		return words.Say("aside", name, words.Count("n-shoulds-failed", p.Requirements.Unexcused()))
 	case p.Verdict != result.Conformant || !spec.IsOptional(string(p.Profile)):
 	case p.Profile == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "none":
 		return words.Say("aside", name, words.Say("no-provider"))
@@ -272,32 +278,48 @@ func (r *Report) runItems() []summaryItem {
 }
 
 // deviationKindKeys are the translation keys of the kinds of known deviation. If a requirement has several kinds, the first listed counts.
-var deviationKindKeys = []string{"n-own-excuses", "n-known-bugs", "n-intended", "n-undocumented", "n-known-deviations"}
+var deviationKindKeys = []string{"n-known-bugs", "n-intended", "n-undocumented", "n-known-deviations"}
 
 func deviationKind(x *Expectation) int {
-	if x.Own {
-		return 0
-	}
 	if i := slices.Index([]deviation.Class{deviation.Bug, deviation.Intended, deviation.Undocumented}, x.Class); i >= 0 {
-		return 1 + i
+		return i
 	}
 	return len(deviationKindKeys) - 1
 }
 
-// knownDeviationItems counts the known deviations by kind, and names those that a certificate would not accept.
+// acceptedByUser returns the requirements that only fail as expected, at least once because of the user's own file.
+func (r *Report) acceptedByUser() (ids []spec.ID) {
+	verdicts := r.ByID()
+	for _, f := range r.failures() {
+		if x := f.knownDeviation(); x != nil && x.Own && verdicts[f.Requirement].KnownDeviation {
+			ids = append(ids, f.Requirement)
+		}
+	}
+	return union(ids)
+}
+
+func (r *Report) acceptedItems() []summaryItem {
+	if n := len(r.acceptedByUser()); n > 0 {
+		return itemsOf(words.Count("n-accepted", n))
+	}
+	return nil
+}
+
+// knownDeviationItems counts the known deviations of Kubernetes by kind, and names those that a certificate would not accept.
 func (r *Report) knownDeviationItems() (items []summaryItem) {
 	kinds, runOnly, byID := map[spec.ID]int{}, map[spec.ID]bool{}, r.ByID()
+	own := r.acceptedByUser()
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		for _, id := range c.Requirements {
 			x := c.For(id).KnownDeviation
-			if x == nil || !byID[id].KnownDeviation || c.VerdictOn(id) != result.NonConformant {
+			if x == nil || slices.Contains(own, id) || !byID[id].KnownDeviation || c.VerdictOn(id) != result.NonConformant {
 				continue
 			}
 			if kind, seen := kinds[id]; !seen || deviationKind(x) < kind {
 				kinds[id] = deviationKind(x)
 			}
-			if x.ProxyMode != "" && !x.Universal && !x.Own {
+			if x.ProxyMode != "" && !x.Universal {
 				runOnly[id] = true
 			}
 		}

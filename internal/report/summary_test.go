@@ -41,7 +41,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
   upper band first   passed in part (1 MUST requirement is not fully tested)
   conflicts          passed in part (4 MUST requirements are not fully tested, 1 known deviation)
   field rules        not applicable
-  session affinity   known deviation
+  session affinity   expected failure
   traffic policies   not applicable
 
   known deviation    3 requirements (2 MUST): 2 known Kubernetes bugs, 1 deviation that Kubernetes intends
@@ -71,7 +71,7 @@ func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
 	text := renderAllFormats(t, Build(Run{}, []result.Result{resultOf(spec.AllocDuplicateRefused, "a", result.NonConformant), resultOf(should, "b", result.NonConformant)}))["text"]
 	for _, want := range []string{
 		"verdict: non-conformant, 1 of 1 tested MUST requirement failed (exit code 1)\n", "conflicts          failed: alloc-duplicate-refused\n",
-		"alloc-duplicate-refused (MUST): ", string(should) + " (SHOULD, which does not fail the run): ", "failed: core",
+		"  alloc-duplicate-refused (MUST)\n", string(should) + " (SHOULD)\n", "failed: core",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the summary does not say %q:\n%s", want, text)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/service-conformance/conformance/internal/report/words"
@@ -19,14 +20,7 @@ var Colours = Palette{Red: "\x1b[31m", Yellow: "\x1b[33m", Green: "\x1b[32m", Re
 // listedResidue bounds the list of what a run has left.
 const listedResidue = 5
 
-// shortList joins the first of the names, and says how many more there are.
-func shortList[S ~string](names []S, most int) string {
-	text := plaintext.List(names[:min(len(names), most)])
-	if n := len(names) - most; n > 0 {
-		text += fmt.Sprintf(" and %d more", n)
-	}
-	return text
-}
+func shortList[S ~string](names []S, most int) string { return plaintext.ShortList(names, most) }
 
 // ResidueLine says in one line what is left of the run; empty where nobody looked.
 func (r *Report) ResidueLine() string {
@@ -48,13 +42,56 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) { r.WriteSummaryExiting(w,
 
 // WriteSummaryExiting is like WriteSummary, for a process that exits with the given code.
 func (r *Report) WriteSummaryExiting(w io.Writer, p Palette, exitCode int) {
-	r.writeSummary(w, p, exitCode, fmt.Sprintf(" (exit code %d)", exitCode))
+	if exitCode == ExitConformant && r.Selection.failsOnEveryLevel() {
+		r.writeSummary(w, p, exitCode, " (exit code 0)", r.briefSummary())
+		return
+	}
+	r.writeSummary(w, p, exitCode, fmt.Sprintf(" (exit code %d)", exitCode), r.fullSummary(maxSummaryFailures))
 }
 
-// WriteStoredSummary is like WriteSummary, for a command whose exit code is not the run's.
-func (r *Report) WriteStoredSummary(w io.Writer) { r.writeSummary(w, Palette{}, r.ExitCode(), "") }
+// WriteStoredSummary is like WriteSummary, for a command whose exit code is not the run's. It lists every bug.
+func (r *Report) WriteStoredSummary(w io.Writer) {
+	r.writeSummary(w, Palette{}, r.ExitCode(), "", r.fullSummary(len(r.Checks)))
+}
 
-func (r *Report) writeSummary(w io.Writer, p Palette, exitCode int, suffix string) {
+// fullSummary returns a row for each behavior, an empty one, and the rows of the summary.
+func (r *Report) fullSummary(maxBugs int) (rows []summaryRow) {
+	for _, b := range r.BehaviorRows() {
+		rows = append(rows, summaryRow{Label: b.Name, Items: []summaryItem{{Text: verbatim(b.String()), Class: b.Class}}})
+	}
+	return slices.Concat(rows, []summaryRow{{}}, r.summaryOf(maxBugs))
+}
+
+// briefSummary returns the rows for a job that passed with its expectations file. What every such run has takes one line a row, and the
+// reports have the rest. What needs attention, such as a retry or an entry that can be removed, is shown in full.
+func (r *Report) briefSummary() (rows []summaryRow) {
+	for _, row := range r.summary() {
+		keep := map[string]int{"expected-failure": 2, "known-deviation": 1, "not-tested": 1}[row.Label]
+		switch {
+		case row.Label == "of-profiles", row.Label == "known-deviation" && len(row.Items) == 1: // the row of requirements counts them
+			continue
+		case keep > 0:
+			more := len(row.Items) > keep
+			row.Items = row.Items[:min(keep, len(row.Items))]
+			for i, item := range row.Items {
+				row.Items[i] = summaryItem{Text: verbatim(abridge(item.String(), more && i == keep-1))}
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// abridge shortens an item of the summary to one line. It refers to the report if it leaves something out, or if more follows.
+func abridge(text string, more bool) string {
+	const width, reference = textWidth - summaryMargin, " … see " + MarkdownFile
+	if !more && len(text) <= width {
+		return text
+	}
+	return wrap(text, width-len(reference), width)[0] + reference
+}
+
+func (r *Report) writeSummary(w io.Writer, p Palette, exitCode int, suffix string, rows []summaryRow) {
 	colours := map[string]string{"good": p.Green, "bad": p.Red, "unknown": p.Yellow}
 	paint := func(class, text string) string {
 		if colours[class] == "" {
@@ -78,12 +115,12 @@ func (r *Report) writeSummary(w io.Writer, p Palette, exitCode int, suffix strin
 		grounds += ", on the built-in reference"
 	}
 	fmt.Fprintf(w, "verdict: %s, %s%s\n", paint(cmp.Or(class, "unknown"), r.withScope(r.headline()).String()), grounds, suffix)
-	for _, b := range r.BehaviorRows() {
-		write(summaryRow{Label: b.Name, Items: []summaryItem{{Text: verbatim(b.String()), Class: b.Class}}})
-	}
-	fmt.Fprintln(w)
-	for _, row := range r.summary() {
-		write(row)
+	for _, row := range rows {
+		if row.Label == "" {
+			fmt.Fprintln(w)
+		} else {
+			write(row)
+		}
 	}
 	if builtIn && len(r.Candidate.Faults) == 0 {
 		write(summaryRow{"note", "unknown", itemsOf(verbatim("no cluster was tested; use --tier cluster for that of your kubeconfig, or --tier kind"))})

@@ -98,6 +98,9 @@ func (s *Setup) MissingCapabilityOutcome(what *candidate.Description, d *Declara
 	inapplicable := slices.IndexFunc(missing, func(n spec.Capability) bool { return result.NotApplicableWithout(what, n) })
 	n = missing[max(0, inapplicable)]
 	reason := fmt.Sprintf("%s does not offer the capability %s", what.Implementation, n)
+	if n == spec.DataPlane {
+		reason = "there are no nodes on which to run test pods"
+	}
 	if name := d.alsoIfClaimed(); n == spec.KubeProxy && name != "" {
 		reason = fmt.Sprintf("it applies only to kube-proxy, and to a proxy whose claim names %s", name)
 	}

@@ -25,7 +25,7 @@ const connectionsPerServer = 64
 // RestConfig returns the client configuration for a control plane. For a server given by URL, all checks share one transport, to reuse its connections.
 func RestConfig(a candidate.Access) (*rest.Config, error) {
 	if a.Kubeconfig != "" {
-		config, _, err := kubeconfig.Source{Files: a.Kubeconfig, Context: a.Context}.Load()
+		config, _, err := kubeconfig.Source{Files: a.Kubeconfig, Context: a.Context, As: a.As}.Load()
 		return config, err
 	}
 	config := &rest.Config{Host: a.URL, BearerToken: a.Token, BearerTokenFile: a.TokenFile}

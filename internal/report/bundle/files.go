@@ -4,6 +4,7 @@ package bundle
 
 import (
 	"archive/tar"
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"errors"
@@ -36,6 +37,13 @@ type Files map[string][]byte
 // Open reads a bundle (a directory or a .tar.gz archive) into memory. It rejects oversized content, links, and paths outside the directory.
 // The error is one line.
 func Open(name string) (Files, error) {
+	if name == Stdin {
+		files, err := readArchive(os.Stdin)
+		if err != nil {
+			return nil, fmt.Errorf("read bundle from standard input: %w", err)
+		}
+		return files, nil
+	}
 	info, err := os.Stat(name)
 	if err != nil {
 		return nil, fmt.Errorf("read bundle: %w", err)
@@ -86,11 +94,14 @@ func readDirectory(dir string) (Files, error) {
 	return files, nil
 }
 
-// readArchive reads a .tar.gz whose files are all in one top-level directory.
-func readArchive(r io.Reader) (Files, error) {
-	unzipped, err := gzip.NewReader(r)
-	if err != nil {
-		return nil, fmt.Errorf("neither a directory nor a .tar.gz: %w", err)
+// readArchive reads a .tar.gz whose files are all in one top-level directory, or the .tar that a browser makes of it.
+func readArchive(r io.Reader) (_ Files, err error) {
+	buffered := bufio.NewReader(r)
+	var unzipped io.Reader = buffered
+	if !isTar(buffered) {
+		if unzipped, err = gzip.NewReader(buffered); err != nil {
+			return nil, fmt.Errorf("neither a directory nor a .tar.gz: %w", err)
+		}
 	}
 	files, top := Files{}, ""
 	archive := tar.NewReader(io.LimitReader(unzipped, maxTotalSize+maxHeadersSize))

@@ -57,7 +57,7 @@ func (files Files) verifySums() (findings []string) {
 	}
 	for _, name := range files.names() {
 		if !listed[name] {
-			addFinding("%q has no checksum in %s", name, SumsFile)
+			addFinding("%q has no checksum in %s; if it was added later, delete it or verify the original archive", name, SumsFile)
 		}
 	}
 	return findings

@@ -223,7 +223,7 @@ func verifyClaim(files Files, r *report.Report, suite Suite) (findings []string)
 	}
 	addFinding := func(format string, args ...any) { findings = append(findings, fmt.Sprintf(format, args...)) }
 	if r.Submitter == nil || !reflect.DeepEqual(*r.Submitter, claim.Submitter) {
-		addFinding("the organization, project, version, variant, URL or contact differs between the report and %s", ImplementationFile)
+		addFinding("the organization, project, version, variant, notes, URL or contact differs between the report and %s", ImplementationFile)
 	}
 	if r.Selection != nil {
 		if !slices.Equal(r.Selection.Features, claim.Features) {

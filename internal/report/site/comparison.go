@@ -1,8 +1,9 @@
 package site
 
 import (
-	"maps"
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/sixbehaviors"
@@ -45,6 +46,62 @@ type comparison struct {
 type comparisonRow struct {
 	Name    string
 	Results []resultSymbol
+	// Differences has the titles of the bugs behind the row, for each report that has any.
+	Differences []namedTitles
+}
+
+// Columns counts the cells of the row, with its heading.
+func (row comparisonRow) Columns() int { return 1 + len(row.Results) }
+
+type namedTitles struct {
+	Name   string
+	Titles []linkedTitle
+}
+
+type linkedTitle struct {
+	Text, Page string
+	Level      spec.Level
+}
+
+// titlesOf returns the titles of the bugs that fail the matching requirements of a report, MUSTs first.
+func titlesOf(e *collection.Entry, matches func(*report.RequirementVerdict) bool) (all []linkedTitle) {
+	for i := range e.Report.Requirements {
+		v := &e.Report.Requirements[i]
+		if v.Class() != "bad" || !matches(v) {
+			continue
+		}
+		for _, text := range e.Report.BugTitles(v.ID) {
+			if !slices.ContainsFunc(all, func(t linkedTitle) bool { return t.Text == text }) {
+				all = append(all, linkedTitle{text, reportPage(e) + "#" + string(v.ID), v.Level})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b linkedTitle) int { return strings.Compare(string(a.Level), string(b.Level)) })
+	return all
+}
+
+// add adds the column of a report. A pass with failures below MUST is marked, since the feature then works differently.
+func (row *comparisonRow) add(e *collection.Entry, symbol resultSymbol, matches func(*report.RequirementVerdict) bool) {
+	titles := titlesOf(e, matches)
+	if len(titles) > 0 {
+		row.Differences = append(row.Differences, namedTitles{columnName(e), titles})
+		if symbol.Class == report.ClassOf(result.Conformant) {
+			symbol = differsSymbol()
+		}
+	}
+	row.Results = append(row.Results, symbol)
+}
+
+func differsSymbol() resultSymbol {
+	return resultSymbol{"△", "known", words.Say("differs"), "means-differs"}
+}
+
+// columnName names a report in the comparison. A report of kind is one of stock Kubernetes, which readers know by its proxy.
+func columnName(e *collection.Entry) string {
+	if e.Implementation == "kind" {
+		return cmp.Or(e.Report.Candidate.DataPlane.Name, e.Implementation)
+	}
+	return e.Implementation
 }
 
 // resultSymbol is a result with the character that stands for it where there is no room for words.
@@ -60,7 +117,7 @@ func legendSymbols() []resultSymbol {
 		return resultSymbol{text, report.ClassOf(v), report.ProfileVerdict{Verdict: v}.Result(), meaning}
 	}
 	return []resultSymbol{
-		of("✓", result.Conformant, "means-passed"), of("◐", report.InPart, "means-in-part"), of("✗", result.NonConformant, "means-failed"),
+		of("✓", result.Conformant, "means-passed"), differsSymbol(), of("◐", report.InPart, "means-in-part"), of("✗", result.NonConformant, "means-failed"),
 		of("≈", report.AsExpected, "means-known"), of("?", result.Unknown, "means-inconclusive"), of("○", result.NotJudged, "means-not-tested"),
 		of("–", result.NotApplicable, "means-not-applicable"),
 	}
@@ -83,26 +140,39 @@ func newComparison(entries []*collection.Entry) *comparison {
 		}
 		return c.Key[i]
 	}
+	var profiles []spec.Profile
 	for _, b := range sixbehaviors.All() {
 		c.Behaviors = append(c.Behaviors, comparisonRow{Name: b.Name})
 	}
-	results := map[spec.Profile][]resultSymbol{}
-	for column, e := range entries {
+	for _, e := range entries {
 		for i, b := range e.Report.Behaviors() {
-			c.Behaviors[i].Results = append(c.Behaviors[i].Results, symbolOf(b.Result))
+			c.Behaviors[i].add(e, symbolOf(b.Result), func(v *report.RequirementVerdict) bool {
+				return slices.Contains(b.Failed, v.ID) || sixbehaviors.Named(b.Name).Includes(v.ID)
+			})
 		}
 		for _, p := range e.Report.Profiles {
-			if results[p.Profile] == nil {
-				results[p.Profile] = slices.Repeat([]resultSymbol{symbolOf(words.Result(result.NotApplicable))}, len(entries))
-			}
-			if p.Verdict == result.Conformant && claimsPartOfProfile(e.Report, p.Profile) {
-				p.Verdict = report.InPart
-			}
-			results[p.Profile][column] = symbolOf(p.Result())
+			profiles = append(profiles, p.Profile)
 		}
 	}
-	for _, p := range slices.SortedFunc(maps.Keys(results), spec.CompareProfiles) {
-		c.Profiles = append(c.Profiles, comparisonRow{string(p), results[p]})
+	slices.SortFunc(profiles, spec.CompareProfiles)
+	for _, p := range slices.Compact(profiles) {
+		row := comparisonRow{Name: string(p)}
+		for _, e := range entries {
+			row.add(e, symbolOf(profileResult(e.Report, p)), func(v *report.RequirementVerdict) bool { return v.Profile == p })
+		}
+		c.Profiles = append(c.Profiles, row)
 	}
 	return c
+}
+
+func profileResult(r *report.Report, profile spec.Profile) words.Phrase {
+	i := slices.IndexFunc(r.Profiles, func(p report.ProfileVerdict) bool { return p.Profile == profile })
+	if i < 0 {
+		return words.Result(result.NotApplicable)
+	}
+	p := r.Profiles[i]
+	if p.Verdict == result.Conformant && claimsPartOfProfile(r, profile) {
+		p.Verdict = report.InPart
+	}
+	return p.Result()
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogue/provenance"
 	"github.com/service-conformance/conformance/internal/catalogue/realbugs"
 	"github.com/service-conformance/conformance/internal/report"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/report/collection"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
@@ -60,6 +61,10 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	s := &builder{files: map[string][]byte{}, templates: t}
 	current, older := splitByCatalogue(all)
 	s.newestEntries, s.earlierRows = newestEntries(current), older
+	// kube-proxy comes first, because readers compare the others with it.
+	if i := slices.IndexFunc(s.newestEntries, func(e *collection.Entry) bool { return columnName(e) == "kube-proxy" }); i > 0 {
+		s.newestEntries = slices.Concat(s.newestEntries[i:i+1], s.newestEntries[:i], s.newestEntries[i+1:])
+	}
 	style, err := report.Style()
 	if err != nil {
 		return nil, err
@@ -105,10 +110,10 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 }
 
 func parseTemplates() (*template.Template, error) {
-	t := template.New("").Funcs(words.Functions).Funcs(template.FuncMap{"said": report.Said, "under": func(up string, row requirementRow) any {
+	t := template.New("").Funcs(words.Functions).Funcs(template.FuncMap{"said": report.Said, "under": func(up string, row any) any {
 		return struct {
 			Up  string
-			Row requirementRow
+			Row any
 		}{up, row}
 	}})
 	names, err := fs.Glob(pageFiles, "page/*.html")
@@ -200,15 +205,10 @@ type reportRow struct {
 	Reproduce, Suites    string
 	Overview             report.Overview
 	// These fields are set only on an implementation's page. Newest marks the rows of the implementation's newest version.
-	NotMet   []failedRequirement
-	Unjudged []report.Unjudging
-	Newest   bool
-}
-
-type failedRequirement struct {
-	ID    spec.ID
-	Level spec.Level
-	Why   string
+	NotMet    []linkedTitle
+	Unjudged  []report.Unjudging
+	Newest    bool
+	catalogue int
 }
 
 func reportRowOf(e *collection.Entry) reportRow {
@@ -263,8 +263,11 @@ func (s *builder) buildOverview() *overview {
 	o := &overview{Comparison: newComparison(s.newestEntries), Earlier: len(s.earlierRows)}
 	byID := make([]map[spec.ID]report.RequirementVerdict, len(s.newestEntries))
 	for i, e := range s.newestEntries {
-		o.Newest = append(o.Newest, reportRowOf(e))
-		o.Columns = append(o.Columns, e.Name())
+		row := reportRowOf(e)
+		if name := columnName(e); name != row.Name {
+			row.Name, row.Mode = name, row.Mode+" ("+row.Name+")"
+		}
+		o.Newest, o.Columns = append(o.Newest, row), append(o.Columns, row.Name+" "+row.Version+" "+row.Mode)
 		byID[i] = e.Report.ByID()
 	}
 	for i := range spec.Default().Requirements {
@@ -283,7 +286,7 @@ func (s *builder) buildOverview() *overview {
 			decided[v.Words()] = true
 			why := ""
 			if v.Class() != "good" {
-				why = e.Report.Why(r.ID, v.Verdict)
+				why = e.Report.Finding(&v)
 			}
 			row.addResult(v.Class(), v.Words(), why, o.Columns[i])
 		}
@@ -319,6 +322,8 @@ type implementationView struct {
 	Organization string
 	URL          string
 	Lines        []reportRow
+	// Earlier has the reports of earlier catalogues than those of Lines.
+	Earlier      []reportRow
 	History      []versionChanges
 	Timelines    []versionHistoryTable
 	Declarations []declaredValue
@@ -404,12 +409,8 @@ func (s *builder) buildImplementationPage(name string, all []collection.Entry) *
 		}
 		own = append(own, e)
 		l := reportRowOf(e)
-		l.Unjudged, l.Newest = e.Report.WhyNotJudged(), len(page.Lines) == 0 || e.Version == page.Lines[0].Version
-		for _, v := range e.Report.Requirements {
-			if v.Class() == "bad" {
-				l.NotMet = append(l.NotMet, failedRequirement{v.ID, v.Level, e.Report.Why(v.ID, v.Verdict)})
-			}
-		}
+		l.Unjudged, l.catalogue = e.Report.WhyNotJudged(), catalogues.Version(e.Report.Catalogue)
+		l.NotMet = titlesOf(e, func(*report.RequirementVerdict) bool { return true })
 		page.Lines = append(page.Lines, l)
 		if page.Organization == "" {
 			page.Organization, page.URL = e.Report.Submitter.Organization, e.Report.Submitter.URL
@@ -430,6 +431,12 @@ func (s *builder) buildImplementationPage(name string, all []collection.Entry) *
 		of[e.Mode] = e
 	}
 	page.Timelines = timelinesByMode(own)
+	newest := slices.MaxFunc(page.Lines, func(a, b reportRow) int { return a.catalogue - b.catalogue }).catalogue
+	page.Earlier = slices.DeleteFunc(slices.Clone(page.Lines), func(l reportRow) bool { return l.catalogue == newest })
+	page.Lines = slices.DeleteFunc(page.Lines, func(l reportRow) bool { return l.catalogue != newest })
+	for i := range page.Lines {
+		page.Lines[i].Newest = page.Lines[i].Version == page.Lines[0].Version
+	}
 	return page
 }
 
@@ -460,7 +467,7 @@ func newRequirementView(r *spec.Requirement, all []collection.Entry, lines []rep
 		}
 		row := verdictRow{reportRow: lines[i], Class: v.Class(), Verdict: v.Words()}
 		if row.Class != "good" {
-			row.Why = e.Report.Why(r.ID, v.Verdict)
+			row.Why = e.Report.Finding(&v)
 		}
 		page.Rows = append(page.Rows, row)
 	}

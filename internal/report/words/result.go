@@ -7,7 +7,7 @@ var Results = []string{"passed", "known-deviation", "not-applicable", "not-teste
 var resultKeyByVerdict = map[string]string{
 	"conformant": "passed", "conformant-in-part": "passed",
 	"non-conformant": "failed", "unexpected-pass": "failed", "new-failure": "failed",
-	"known deviation": "known-deviation", "fails-as-expected": "known-deviation",
+	"known deviation": "known-deviation", "fails-as-expected": "expected-failure",
 	"unknown":    "inconclusive",
 	"not judged": "not-tested", "not applicable": "not-applicable",
 }

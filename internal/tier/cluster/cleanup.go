@@ -23,11 +23,11 @@ import (
 const NoRunLasts = 24 * time.Hour
 
 // Connect returns a client for a kubeconfig or, if that is "", for the pod's service account. It sends no request.
-func Connect(kubeconfig string) (apiclient.Interface, error) { return ConnectTo(kubeconfig, "") }
+func Connect(kubeconfig string) (apiclient.Interface, error) { return ConnectTo(kubeconfig, "", "") }
 
 // ConnectTo is like Connect, but uses the given context of the kubeconfig.
-func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
-	config, _, err := load(kubeconfig, contextName)
+func ConnectTo(kubeconfig, contextName, as string) (apiclient.Interface, error) {
+	config, _, err := load(kubeconfig, contextName, as)
 	if err != nil {
 		return nil, err
 	}

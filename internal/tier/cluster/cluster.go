@@ -43,6 +43,8 @@ type Options struct {
 	Kubeconfig string
 	// Context selects another context of the kubeconfig than its current one.
 	Context string
+	// As is a user to impersonate. It needs Kubeconfig.
+	As string
 	// SetupErrors says why Servers, Spares and the like are missing although they should be there (candidate.Description).
 	SetupErrors map[spec.Capability]string
 	// Digests identify the binaries that the cluster runs (candidate.Description.Digests).
@@ -172,7 +174,7 @@ const reachTimeout = 10 * time.Second
 
 // Open reads the kubeconfig and asks the server for its version, Service ranges and node ports. Only Options.Alone creates an object.
 func Open(ctx context.Context, o Options) (*Cluster, error) {
-	config, access, err := load(o.Kubeconfig, o.Context)
+	config, access, err := load(o.Kubeconfig, o.Context, o.As)
 	if err != nil {
 		return nil, err
 	}

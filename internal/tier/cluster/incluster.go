@@ -26,7 +26,7 @@ func loadServiceAccount() (*rest.Config, error) {
 
 // load reads the kubeconfig, or without one the pod's service account. It also returns the Access with which checks reach the same server. Checks
 // read a service account token from its file, because the token is rotated during the run.
-func load(files, contextName string) (*rest.Config, candidate.Access, error) {
+func load(files, contextName, as string) (*rest.Config, candidate.Access, error) {
 	if files == "" {
 		config, err := loadServiceAccount()
 		if err != nil {
@@ -34,11 +34,11 @@ func load(files, contextName string) (*rest.Config, candidate.Access, error) {
 		}
 		return config, candidate.Access{URL: config.Host, CA: config.CAData, Token: config.BearerToken, TokenFile: config.BearerTokenFile}, nil
 	}
-	config, pinned, err := kubeconfig.Source{Files: files, Context: contextName}.Load()
+	config, pinned, err := kubeconfig.Source{Files: files, Context: contextName, As: as}.Load()
 	if err != nil {
 		return nil, candidate.Access{}, err
 	}
-	return config, candidate.Access{URL: config.Host, Kubeconfig: pinned.Files, Context: pinned.Context}, nil
+	return config, candidate.Access{URL: config.Host, Kubeconfig: pinned.Files, Context: pinned.Context, As: as}, nil
 }
 
 // source describes where the client configuration comes from, for error messages.

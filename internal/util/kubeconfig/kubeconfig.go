@@ -36,6 +36,8 @@ type Source struct {
 	Files string
 	// Context is the name of a context. Empty selects the current one.
 	Context string
+	// As is the user to impersonate, if any.
+	As string
 }
 
 // Load reads the configuration. The returned Source has absolute paths and names its context, so it selects the same
@@ -67,11 +69,12 @@ func (s Source) Load() (*rest.Config, Source, error) {
 	if merged.Contexts[name] == nil {
 		return nil, s, fmt.Errorf("kubeconfig %s has no context %q; use --context with one of %q", s.Files, name, slices.Sorted(maps.Keys(merged.Contexts)))
 	}
-	config, err := clientcmd.NewNonInteractiveClientConfig(*merged, name, &clientcmd.ConfigOverrides{}, rules).ClientConfig()
+	overrides := &clientcmd.ConfigOverrides{AuthInfo: clientcmdapi.AuthInfo{Impersonate: s.As}}
+	config, err := clientcmd.NewNonInteractiveClientConfig(*merged, name, overrides, rules).ClientConfig()
 	if err != nil {
 		return nil, s, fmt.Errorf("kubeconfig %s: %w", s.Files, err)
 	}
-	return config, Source{strings.Join(files, string(filepath.ListSeparator)), name}, nil
+	return config, Source{strings.Join(files, string(filepath.ListSeparator)), name, s.As}, nil
 }
 
 // registerCredentials keeps the credentials of a kubeconfig out of all output.

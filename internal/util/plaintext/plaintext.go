@@ -57,6 +57,15 @@ func List[S ~string](names []S) string {
 	return Line(strings.Join(texts, ", "))
 }
 
+// ShortList is like List, but names at most the first few, and says how many more there are.
+func ShortList[S ~string](names []S, most int) string {
+	text := List(names[:min(len(names), most)])
+	if n := len(names) - most; n > 0 {
+		text += fmt.Sprintf(" and %d more", n)
+	}
+	return text
+}
+
 // Strings returns the text of each value, such as an address or a CIDR.
 func Strings[T fmt.Stringer](values []T) (texts []string) {
 	for _, v := range values {
