@@ -87,9 +87,8 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if len(s.cases) == 0 && len(cases) > 0 {
 		return all
 	}
-	pathBroken := false
-	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, n.earlyStopPredicate(ctx, what, within, s.cases, &pathBroken))
-	if pathBroken || n.leaveOutUnserved(ctx, what, waited, &s, &failed, &outcomes) {
+	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, n.knownFailureTest(what, within))
+	if n.leaveOutUnserved(ctx, what, waited, &s, &failed, &outcomes) {
 		return n.ExpectWithin(ctx, what, within, cases...)
 	}
 	within, relapses := waited.Limit, waited.Relapses

@@ -31,6 +31,7 @@ type Network struct {
 	*ControlPlane
 	nonFirstPorts      sync.Map // the set of servicePorts that are not the first port of their Service
 	partlyServedPaths  sync.Map // the optional trafficPaths that did not answer in this check, although they are not known to be unserved
+	unservedPaths      sync.Map // the optional trafficPaths that did not answer even for a plain Service of this check
 	triedOptionalPaths sync.Map // the optional trafficPaths (see optionalPaths) that have already been tested
 	plane              candidate.DataPlane
 	topology           topology.Topology
@@ -62,7 +63,6 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane) *Network {
 		pathWorks: map[trafficPath]bool{}, proxyStartups: map[string]proxyStartup{},
 	}
 	n.topology.Plane = plane
-	shareUnservedPaths()
 	n.controls = control.New(controlNetwork{n}, &n.topology, &cp.description)
 	return n
 }

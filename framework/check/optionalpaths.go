@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/state"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
@@ -65,19 +66,12 @@ func (p trafficPath) optionalRequirement() spec.ID {
 	return optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]
 }
 
-func (p trafficPath) key() string { return fmt.Sprint(p) }
-
-// isNeverServed reports whether the optional path has not worked even for a plain Service.
-func (p trafficPath) isNeverServed() bool {
-	_, never := harness.Learned().UnservedPaths.Load(p.key())
-	return never
-}
-
-// shareUnservedPaths tells all workers of the paths with these keys, and learns of those that other workers have found.
-func shareUnservedPaths(keys ...string) {
-	for _, key := range append(state.Share(harness.Lessons{UnservedPaths: keys}).UnservedPaths, keys...) {
-		harness.Learned().UnservedPaths.Store(key, true)
-	}
+// isNeverServed reports whether the optional path has not worked even for a plain Service, before the checks began or in this check.
+// What a check finds stays within it, because its own Services may be the cause.
+func (n *Network) isNeverServed(p trafficPath) bool {
+	_, never := n.unservedPaths.Load(p)
+	probed := contract.OptionalPath{Feature: p.destinationKind, Client: p.client, Protocol: string(p.protocol)}
+	return never || slices.Contains(n.description.Unserved, probed.String())
 }
 
 // findsUnservedPathEarly tries the optional paths of the unmet cases after a tenth of the time limit, and reports whether one is not served.
@@ -102,7 +96,7 @@ func (n *Network) unservedPathOmission(c *Case) *result.Omission {
 	if !optional {
 		return nil
 	}
-	if _, inThisCheck := n.partlyServedPaths.Load(p); !p.isNeverServed() && !inThisCheck {
+	if _, inThisCheck := n.partlyServedPaths.Load(p); !n.isNeverServed(p) && !inThisCheck {
 		return nil
 	}
 	why := unservedPathOmissions[p.destinationKind]
@@ -145,7 +139,7 @@ func (n *Network) leaveOutUnserved(ctx context.Context, what string, waited wait
 		// which set ToExternalIP, find out the requirement only later.
 		mayKeep := p.optionalRequirement() != "" && !c.ToExternalIP &&
 			!slices.ContainsFunc(requirementsBlamedFor(c), func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
-		if p.isNeverServed() || !c.Want.Silent && !mayKeep {
+		if n.isNeverServed(p) || !c.Want.Silent && !mayKeep {
 			unserved = append(unserved, i)
 		}
 	}
@@ -186,11 +180,10 @@ func (n *Network) notePartlyServed(what string, waited wait.Result, one []Case, 
 
 // tryOptionalPaths tests the failed path with a plain Service, along with the untried paths to the same kind of address. Client and
 // backend share a node, and the client must reach the cluster IP, so that no other bug is mistaken for an unserved path.
-// A check tries each path at most once, and none that another check has found to be unserved.
+// A check tries each path at most once, and none that the run found to be unserved at its start.
 func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	ginkgo.GinkgoHelper()
-	shareUnservedPaths()
-	if _, tried := n.triedOptionalPaths.LoadOrStore(failed, true); tried || failed.isNeverServed() {
+	if _, tried := n.triedOptionalPaths.LoadOrStore(failed, true); tried || n.isNeverServed(failed) {
 		return
 	}
 	defer n.log.Aside()()
@@ -245,7 +238,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 		case !controls[i].Want.Met(reached[i]): // not even the cluster IP answers, so the path is not what is broken
 			n.partlyServedPaths.Store(p, true)
 		default:
-			shareUnservedPaths(p.key())
+			n.unservedPaths.Store(p, true)
 			Record("optional path", "a %s does not reach a plain Service through %s over %s", p.client, p.destinationKind, p.protocol)
 		}
 	}
@@ -306,4 +299,12 @@ func (n *Network) failedWithoutHostAccess(ctx context.Context, cases []Case, out
 		n.failAndContinue(spec.ProxyHostAccessDeclared, nil, what, bound/4, relapses, failed, seen)
 	}
 	return missing
+}
+
+// requirementsBlamedFor returns the requirements that a failure of the case would count against, at this point of the running check.
+func requirementsBlamedFor(c *Case) []spec.ID {
+	if c.Decides != "" {
+		return []spec.ID{c.Decides}
+	}
+	return state.WouldBreak()
 }

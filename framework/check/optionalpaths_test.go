@@ -11,7 +11,9 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/check/harness"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -27,25 +29,17 @@ var _ = ginkgo.Describe("an optional path", func() {
 	const limit = time.Second
 	external := netip.AddrPortFrom(sharedExternalIP, 80)
 	// expectBoth expects a pod to reach a Service on its cluster IP, which the named backend serves, and on its external IP, which nothing serves.
-	// toldByAnother says that another worker has already tried that path.
-	expectBoth := func(backend string, toldByAnother bool) TrafficBody {
+	// probed says that the run tried that path before its checks.
+	expectBoth := func(backend string, probed bool) TrafficBody {
 		return func(ctx context.Context, net *Network) {
 			net.virtual, net.plane = false, dataPlaneWithExternalIP{net.plane}
 			client := net.ClientPod(ctx, "node-0")
 			optional := Case{From: client, To: external, ToExternalIP: true, Want: AnsweredBy(podNamed("backend"))}
-			path, _ := net.optionalPath(&optional)
-			var shared []string
-			if toldByAnother {
-				shared = []string{path.key()}
+			if probed {
+				net.description.Unserved = []string{contract.OptionalPath{Feature: spec.FeatureExternalIPs, Client: "pod", Protocol: "TCP"}.String()}
 			}
-			harness.Active.MaxWait, harness.Active.Share = limit, func(add harness.Lessons) harness.Lessons {
-				shared = append(shared, add.UnservedPaths...)
-				return harness.Lessons{UnservedPaths: slices.Clone(shared)}
-			}
-			defer func() {
-				harness.Active.MaxWait, harness.Active.Share = 0, nil
-				harness.Learned().UnservedPaths.Clear()
-			}()
+			harness.Active.MaxWait = limit
+			defer func() { harness.Active.MaxWait = 0 }()
 			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				for _, pod := range fakeCandidate.pods {
 					if strings.HasPrefix(pod.Name, "plain") && p.To.Addr().String() == "10.96.0.99" {
@@ -58,9 +52,6 @@ var _ = ginkgo.Describe("an optional path", func() {
 				return fakeCandidate.respondWithoutProxy(p)
 			}
 			net.Expect(ctx, "the Service is created", optional, Case{From: client, To: serviceVIP, Want: AnsweredBy(podNamed("backend"))})
-			if !slices.Contains(shared, path.key()) {
-				ginkgo.Fail("the other workers were not told of the path")
-			}
 		}
 	}
 	triedPlainService := func(want bool) func(*testing.T, checkRun) {
@@ -72,7 +63,9 @@ var _ = ginkgo.Describe("an optional path", func() {
 	}
 	declareCheck("is left out once a plain Service lacks it", expectBoth("backend", false),
 		wantResult{verdict: result.Conformant, extraAssertions: triedPlainService(true)})
-	declareCheck("is not tried again after another worker", expectBoth("backend", true),
+	declareCheck("is tried again by the next check", expectBoth("backend", false),
+		wantResult{verdict: result.Conformant, extraAssertions: triedPlainService(true)})
+	declareCheck("is not tried if the run found it unserved", expectBoth("backend", true),
 		wantResult{verdict: result.Conformant, extraAssertions: triedPlainService(false)})
 	declareCheck("hides no failure of another path", expectBoth("stranger", false), wantResult{verdict: result.NonConformant, message: []string{"stranger"}})
 })

@@ -15,7 +15,7 @@ import (
 
 var _ = ginkgo.Describe("after a requirement has failed", func() {
 	// servedAfter expects a pod to answer directly, and through a Service that is served only after a delay.
-	servedAfter := func(delay time.Duration, failed, about spec.ID) TrafficBody {
+	servedAfter := func(delay time.Duration, failed spec.ID) TrafficBody {
 		return func(ctx context.Context, net *Network) {
 			harness.Active.Failed = func() []spec.ID { return []spec.ID{failed} }
 			defer func() { harness.Active.Failed = nil }()
@@ -27,14 +27,12 @@ var _ = ginkgo.Describe("after a requirement has failed", func() {
 				return fakeCandidate.respondWithoutProxy(p)
 			}
 			direct := Case{From: Host("node-0"), To: control.PodAddress(pod, serviceVIP.Addr()), Want: AnsweredBy(pod)}
-			net.Expect(ctx, "a change", direct, Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed(pod.Name)), Decides: about})
+			net.Expect(ctx, "a change", direct, Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed(pod.Name))})
 		}
 	}
-	const own, other, late = spec.ProxyClusterIPReachable, spec.ProxyUDPForwarded, 25 * time.Second
+	const own, late = spec.ProxyClusterIPReachable, 25 * time.Second
 
-	declareCheck("fails it again after a quarter of the time", servedAfter(time.Hour, own, ""), wantResult{verdict: result.NonConformant, message: []string{"not met within 7.5s"}})
-	declareCheck("passes it if it holds at once", servedAfter(0, own, ""), wantResult{verdict: result.Conformant})
-	declareCheck("gives another requirement its full time", servedAfter(late, other, ""), wantResult{verdict: result.Conformant})
-	declareCheck("gives a case about another requirement its full time", servedAfter(late, own, other), wantResult{verdict: result.Conformant})
-	declareCheck("still fails another requirement", servedAfter(time.Hour, other, ""), wantResult{verdict: result.NonConformant, message: []string{"not met within 30s"}})
+	declareCheck("gives a slow proxy the full time for it", servedAfter(late, own), wantResult{verdict: result.Conformant})
+	declareCheck("fails it again after the full time", servedAfter(time.Hour, own),
+		wantResult{verdict: result.NonConformant, message: []string{"not met within 30s"}})
 })

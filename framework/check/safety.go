@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -30,7 +29,7 @@ func (cp *ControlPlane) Guarded() bool {
 func (n *Network) ToleratesLongestNames() bool { return toleratesLongestNames(&n.description) }
 
 func toleratesLongestNames(what *candidate.Description) bool {
-	proxy := &candidate.Description{Version: cmp.Or(what.DataPlane.Version, what.Version)}
+	proxy := &candidate.Description{Version: what.KubeProxyVersion()}
 	return !harness.InUse(what) && (what.ProxyMode != "nftables" || harness.HasVersion(proxy, ">=1.37"))
 }
 

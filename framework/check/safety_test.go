@@ -15,7 +15,7 @@ func TestLongestNamesAreWithheldOnlyWhereTheyDoHarm(t *testing.T) {
 		{candidate.Description{Version: "v1.34.3", ProxyMode: "iptables"}, true},
 		{candidate.Description{Version: "v1.34.3", Careful: true, Disposable: true}, true},
 		{candidate.Description{Version: "v1.34.3", ProxyMode: "nftables"}, false},
-		{candidate.Description{Version: "v1.37.1", ProxyMode: "nftables", DataPlane: candidate.Implementation{Version: "v1.36.0"}}, false},
+		{candidate.Description{Version: "v1.37.1", ProxyMode: "nftables", DataPlane: candidate.Implementation{Name: "kube-proxy", Version: "v1.36.0"}}, false},
 		{candidate.Description{Version: "v1.37.1", Careful: true}, false},
 	} {
 		if got := toleratesLongestNames(&c.what); got != c.want {

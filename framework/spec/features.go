@@ -44,3 +44,8 @@ func (c *Catalogue) FeaturesWithout(absent ...string) (features []string) {
 	slices.Sort(features)
 	return features
 }
+
+// DependsOn reports whether a feature cannot be used without another.
+func DependsOn(feature, other string) bool {
+	return slices.Contains(featureDependencies[feature], other)
+}

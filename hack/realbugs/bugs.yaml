@@ -234,7 +234,7 @@
     insert: |
       requireDualStack = api.IPFamilyPolicySingleStack
 - name: timeout-only-update-ignored
-  behavior: affinity-timeouts
+  behavior: session-affinity
   program: kube-proxy
   description: An update that changes only the affinity timeout does not reach the proxy rules.
   report: https://github.com/cloudnativelabs/kube-router/issues/910
@@ -248,7 +248,7 @@
         change.previous = sct.serviceToServiceMap(compared)
       }
 - name: no-affinity-for-external-local
-  behavior: affinity-timeouts
+  behavior: session-affinity
   program: kube-proxy
   description: External traffic to a Service with externalTrafficPolicy Local has no session affinity.
   report: https://github.com/kubernetes/kubernetes/issues/55429
@@ -261,7 +261,7 @@
         break
       }
 - name: timeout-wraps-at-16-bits
-  behavior: affinity-timeouts
+  behavior: session-affinity
   program: kube-proxy
   description: Affinity timeouts above 65535 seconds wrap around to shorter ones.
   report: https://github.com/antrea-io/antrea/pull/3609
@@ -271,7 +271,7 @@
     insert: |
       stickyMaxAgeSeconds = max(1, stickyMaxAgeSeconds%65536)
 - name: udp-ports-not-sticky
-  behavior: affinity-timeouts
+  behavior: session-affinity
   program: kube-proxy
   description: ClientIP affinity is not applied to UDP ports.
   edits:
@@ -282,7 +282,7 @@
         info.sessionAffinityType = v1.ServiceAffinityNone
       }
 - name: timeout-rounded-up-to-minutes
-  behavior: affinity-timeouts
+  behavior: session-affinity
   program: kube-proxy
   description: The affinity timeout is rounded up to whole minutes.
   edits:

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
@@ -71,4 +72,30 @@ func TestThePublishedBaselinesAreShortAndHideNoBrokenAffinity(t *testing.T) {
 		}
 		expectExit(t, dir, 1, "run --suite proxy --quick --fail-fast --fault no-affinity --expectations baseline.yaml")
 	}
+}
+
+func TestPruneKeepsWhatANarrowerRunCannotShow(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const run = "run --focus proxy-internal-local-drops-1 --seed 1 "
+	expectExit(t, dir, 1, run+"--fault internal-local-falls-back")
+	expectExit(t, dir, 64, "report baseline conformance-report --update b.yaml --prune")
+	expectExit(t, dir, 0, "report baseline conformance-report --update b.yaml")
+	expectCommandPrints(t, dir, 0, "run with DualStack", run+"--expectations b.yaml --run-listed --feature=-DualStack")
+	expectExit(t, dir, 0, "report baseline conformance-report --update b.yaml --prune")
+	if text := mustReadFile(t, filepath.Join(dir, "b.yaml")); !strings.Contains(text, "- proxy-internal-local-drops-1") {
+		t.Errorf("the entry is gone:\n%s", text)
+	}
+}
+
+func TestAPremiseIsBlamedOnlyIfTheCasePassesWithoutIt(t *testing.T) {
+	t.Parallel()
+	for fault, blamed := range map[string]bool{"hints-ignored": false, "ready-unset-is-not": true} {
+		r, _ := runOnReference(t, "--seed", "1", "--fault", fault, "--focus", "proxy-every-way-4")
+		text, _, err := report.Baseline(report.BaselineOptions{}, r)
+		if err != nil || strings.Contains(string(text), "proxy-ready-unset-used") != blamed || strings.Count(string(text), "- requirement") != 1 {
+			t.Errorf("%s: error %v\n%s", fault, err, text)
+		}
+	}
+	expectExit(t, t.TempDir(), 1, "run --seed 1 --slow --fault internal-policy-on-external-traffic --focus proxy-every-way-13")
 }

@@ -132,7 +132,7 @@ func TestThePlanOfARuleBlamesOnlyWhatIsBroken(t *testing.T) {
 func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
 	t.Parallel()
 	for _, c := range effort.Cases([]struct{ fault, focus, want string }{
-		{"deleted-affinity-service-served", "*pairs of field values* 1", "affinity-timeouts"},
+		{"deleted-affinity-service-served", "*pairs of field values* 1", "session-affinity"},
 		{"internal-local-ignored", "proxy-traffic-distribution-local-first-1", "traffic-policies"},
 		{"external-ips-not-served", "*pairs of field values* 1", ""}, // no behavior may be blamed, although some scenarios use affinity or a traffic policy
 	}) {

@@ -171,7 +171,7 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 					t.Errorf("a check is %s: %q", checked.Verdict, checked.Reason)
 				}
 			}
-			if logs, _ := filepath.Glob(filepath.Join(m.reportDir(), "logs", "*", "cluster-command.log")); len(logs) != 1 {
+			if logs, _ := filepath.Glob(filepath.Join(m.reportDir()+"-logs", "*", "cluster-command.log")); len(logs) != 1 {
 				t.Errorf("logs %v", logs)
 			}
 			m.expectNoLeftovers(1)

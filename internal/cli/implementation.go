@@ -298,24 +298,11 @@ func (i *implementation) claim() bundle.Claim {
 	return c
 }
 
-// declaredCandidate wraps a candidate, and overrides its description with the values from the implementation file.
-type declaredCandidate struct {
-	candidate.Candidate
-	implementation *implementation
-}
-
-// Describe implements candidate.Candidate.
-func (d declaredCandidate) Describe() candidate.Description {
-	what := d.Candidate.Describe()
-	if part := d.implementation.ControlPlane; part.Name != "" {
-		what.Implementation, what.Version = part.Name, cmp.Or(part.Version, what.Version)
+// declare adds the file's names and declarations to what a tier has observed.
+func (i *implementation) declare(what *candidate.Description) error {
+	if i.Declarations != nil {
+		what.Declarations = i.Declarations
 	}
-	if part := d.implementation.DataPlane; part.Name != "" {
-		what.DataPlane = part
-	}
-	if d.implementation.Declarations != nil {
-		what.Declarations = d.implementation.Declarations
-	}
-	what.LoadBalancer = d.implementation.LoadBalancer
-	return what
+	what.LoadBalancer = i.LoadBalancer
+	return what.Label(i.ControlPlane, i.DataPlane)
 }

@@ -33,8 +33,7 @@ func TestTheExampleOfAnImplementationNamesEveryDeclaration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var d candidate.Candidate = declaredCandidate{c, i}
-	if what := d.Describe(); what.DataPlane.Name != "my-proxy" || what.Declarations[spec.AffinityScope] != "service" {
+	if what := declaredBy(t, i, c); what.DataPlane.Name != "my-proxy" || what.Declarations[spec.AffinityScope] != "service" {
 		t.Errorf("described as %+v", what)
 	}
 }
@@ -85,7 +84,7 @@ func TestPartsAreNamedByThemselves(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	what := declaredCandidate{c, i}.Describe()
+	what := declaredBy(t, i, c)
 	if what.Implementation != reference.Implementation || what.DataPlane != (candidate.Implementation{Name: "my-proxy", Version: "1.2.3"}) {
 		t.Errorf("described as %+v", what)
 	}
@@ -125,4 +124,20 @@ func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 			t.Errorf("fault %q: %q is not in\n%s", fault, want, out)
 		}
 	}
+}
+
+func declaredBy(t *testing.T, i *implementation, c candidate.Candidate) candidate.Description {
+	t.Helper()
+	what := c.Describe()
+	if err := i.declare(&what); err != nil {
+		t.Fatal(err)
+	}
+	return what
+}
+
+func TestAFileThatNamesAnotherKubernetesVersionIsRefused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	mustWriteFile(t, filepath.Join(dir, "i.yaml"), "controlPlane: {name: acme, version: v1.35.0}")
+	expectCommandPrints(t, dir, 64, "v1.35.0, but the API server reports v1.", "run --implementation i.yaml"+focusOneCheckFlag)
 }

@@ -34,6 +34,7 @@ func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan,
 	var hashing sync.WaitGroup
 	var notHashed error
 	hashing.Go(func() { o.Digests, notHashed = kindcluster.BinaryDigests(ctx, t.kindName) })
+	hashing.Go(func() { o.ProxyVersion = kindcluster.ProxyVersion(ctx, t.kindName) })
 	defer func() {
 		hashing.Wait()
 		if notHashed != nil {

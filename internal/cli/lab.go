@@ -148,6 +148,9 @@ func saveLogs(out io.Writer, l programRunner, dir string) (ended []report.EndedP
 	if err = errors.Join(err, redact.LogFiles(staging), copyLogs(staging, filepath.Dir(dir), filepath.Base(dir), ended)); err != nil {
 		fmt.Fprintln(os.Stderr, "conformance: cannot save the logs:", err)
 	}
+	for i := 0; i < len(ended) && filepath.Base(dir) != report.LogsFolder; i++ {
+		ended[i].Log = "" // it is not in the report directory
+	}
 	if len(logs) > 0 {
 		fmt.Fprintf(out, "logs: %s\n", dir)
 	}

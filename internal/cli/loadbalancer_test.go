@@ -21,7 +21,7 @@ loadBalancer: {class: example.com/lb, annotations: {Example.com/internal: true, 
 	}
 	want := candidate.LoadBalancerSettings{Class: "example.com/lb", Annotations: map[string]string{"Example.com/internal": "true", "weight": "1.10", "empty": ""}}
 	want.SingleAddressPool = map[string]string{"pool": "one"}
-	for _, got := range []candidate.LoadBalancerSettings{declaredCandidate{c, i}.Describe().LoadBalancer, i.claim().LoadBalancer} {
+	for _, got := range []candidate.LoadBalancerSettings{declaredBy(t, i, c).LoadBalancer, i.claim().LoadBalancer} {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}

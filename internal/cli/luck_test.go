@@ -61,13 +61,13 @@ func runWithEntries(t *testing.T, seed int, fault string, focus []string, entrie
 	return output, exitCode
 }
 
-func TestAnEntryStillCoversABrokenPathUnderTheRequirementOfItsCheck(t *testing.T) {
+func TestAnEntryCoversABrokenPathOnlyIfItNamesItsRequirement(t *testing.T) {
 	t.Parallel()
-	for seed := 1; seed <= 6; seed++ {
-		out, code := runWithEntries(t, seed, "outside-far-node-port", []string{"proxy-captures-protocol-1"},
-			"requirement: proxy-captures-protocol, to: nodePort, observed: no-answer")
-		if code != 0 {
-			t.Errorf("seed %d: exit code %d:\n%s", seed, code, out)
+	for also, want := range map[string]int{"": 1, ", also: proxy-nodeport-reachable": 0} {
+		out, code := runWithEntries(t, 1, "outside-far-node-port", []string{"proxy-captures-protocol-1"},
+			"requirement: proxy-captures-protocol, to: nodePort, observed: no-answer"+also)
+		if code != want {
+			t.Errorf("with %q: exit code %d:\n%s", also, code, out)
 		}
 	}
 }

@@ -4,9 +4,11 @@ package cli
 
 import (
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -43,5 +45,25 @@ func TestOnFailureRunsInTheUsersDirectoryAndPrintsNoCredential(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestOnFailureSeesTheServicesOfGeneratedWrites(t *testing.T) {
+	t.Parallel()
+	faults, err := fault.Parse("cluster-ip-mutable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	var deletedAfter atomic.Bool
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: faults, intercept: func(_ http.ResponseWriter, r *http.Request) bool {
+		if _, err := os.Stat(dir + "/ran"); err == nil && r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "/services/") {
+			deletedAfter.Store(true)
+		}
+		return false
+	}})
+	_, _, code := runConformance(t, dir, append(s.arguments("run --suite allocation --explore 2s --seed 1 --parallel 1"), "--on-failure", "touch ran")...)
+	if code != 1 || !deletedAfter.Load() {
+		t.Errorf("exit code %d; a Service was deleted after the command: %t", code, deletedAfter.Load())
 	}
 }

@@ -93,16 +93,14 @@ func TestAClusterCommandRevealsNothing(t *testing.T) {
 	dir := t.TempDir()
 	mustWriteFile(t, filepath.Join(dir, "planted.yaml"), testSubmitterYAML+smallClaimYAML)
 	mustWriteFile(t, filepath.Join(dir, "up.sh"), `set -x; echo "error: planted refuses $CLOUD and $TOKEN" >&2; exit 1`)
-	for command, logs := range map[string]string{"run --focus api-annotation-syntax --report-dir": "out/logs", "certify --implementation planted.yaml --out": "out-logs"} {
+	const logs = "out-logs"
+	for _, command := range []string{"run --focus api-annotation-syntax --report-dir", "certify --implementation planted.yaml --out"} {
 		out := t.TempDir()
 		stdout, stderr, _ := runConformanceWithEnv(t, dir, append(isolatedEnv(t, dir), "CLOUD=env-sesame-1"), append(strings.Fields(command), filepath.Join(out, "out"),
 			"--tier", "cluster", "--cluster-command", "TOKEN=literal-sesame-2 sh up.sh", "--cluster-teardown-command", "false --password sesame")...)
 		expectNowhere(t, "sesame", out, stdout+stderr)
 		if found, _ := filepath.Glob(filepath.Join(out, logs, "*", "cluster-command.log")); len(found) != 1 || !strings.Contains(stdout+stderr, "planted refuses $CLOUD and REDACTED") {
 			t.Errorf("%s: logs %v\n%s%s", command, found, stdout, stderr)
-		}
-		if err := os.RemoveAll(filepath.Join(out, logs)); err != nil {
-			t.Fatal(err)
 		}
 		expectNowhere(t, `planted refuses|up\.sh|false --password`, filepath.Join(out, "out"), "")
 	}
@@ -171,5 +169,20 @@ func TestARunDoesNotProbeUnassignedAddressesForItsOwnInformation(t *testing.T) {
 	expectNowhere(t, `"surroundings"|treats unused addresses`, filepath.Join(dir, "out"), stdout+stderr)
 	if !strings.Contains(stdout, "probes a few node ports at each node's InternalIP") {
 		t.Errorf("the plan omits what this machine sends:\n%s%s", stdout, stderr)
+	}
+}
+
+func TestAMissingCredentialPluginStaysOutOfTheBundle(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	dir := t.TempDir()
+	env := plantInputs(t, dir, server.URL)
+	mustWriteFile(t, filepath.Join(dir, "planted.kubeconfig"), fmt.Sprintf(`{"current-context":"c","contexts":[{"name":"c","context":{"cluster":"c","user":"u"}}],
+"clusters":[{"name":"c","cluster":{"server":%q}}],"users":[{"name":"u","user":{"exec":{"apiVersion":"client.authentication.k8s.io/v1",
+"interactiveMode":"Never","command":"planted-login","installHint":"Get it from\n  https://planted.example/login  today"}}}]}`, server.URL))
+	runConformanceWithEnv(t, dir, env, "certify", "--tier", "cluster", "--implementation", "planted.yaml", "--out", "out")
+	if files := expectNowhere(t, "planted", filepath.Join(dir, "out"), ""); !strings.Contains(string(files[report.JSONFile]), "PLUGIN") {
+		t.Errorf("the report does not say what is missing:\n%s", files[report.JSONFile])
 	}
 }

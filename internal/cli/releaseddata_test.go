@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -103,7 +105,9 @@ func findLostValues(at string, stored, opened any) (lost []string) {
 	case map[string]any:
 		fields, _ := opened.(map[string]any)
 		for key, value := range stored {
-			lost = append(lost, findLostValues(at+"."+key, value, fields[key])...)
+			if key != "blocked" || value != 0.0 { // that count is omitted if it is zero
+				lost = append(lost, findLostValues(at+"."+key, value, fields[key])...)
+			}
 		}
 	case []any:
 		items, _ := opened.([]any)
@@ -119,4 +123,32 @@ func findLostValues(at string, stored, opened any) (lost []string) {
 		}
 	}
 	return lost
+}
+
+// Every bundle that was ever published in reports/ stays valid.
+func TestReleasedBundlesOfTheGitHistoryVerify(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	changes, err := exec.CommandContext(t.Context(), "git", "log", "--format=", "--raw", "--no-abbrev", "--no-renames", "--diff-filter=AM",
+		"--", ":/reports/*.tar.gz").Output()
+	if err != nil {
+		t.Skip("this is no git checkout:", err)
+	}
+	seen := map[string]bool{}
+	for line := range strings.Lines(string(changes)) {
+		fields := strings.Fields(line) // modes, blobs, status and path
+		if len(fields) < 6 || seen[fields[3]] {
+			continue
+		}
+		seen[fields[3]] = true
+		data, err := exec.CommandContext(t.Context(), "git", "cat-file", "blob", fields[3]).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		dir := t.TempDir()
+		mustWriteFile(t, filepath.Join(dir, "b.tar.gz"), string(data))
+		if stdout, stderr, code := runConformance(t, dir, "report", "verify", "b.tar.gz"); code != 0 {
+			t.Errorf("%s, blob %s: exit code %d\n%s%s", fields[5], fields[3], code, stdout, stderr)
+		}
+	}
 }

@@ -37,7 +37,7 @@ func newReportBaseline() *cobra.Command {
 				return usage("--prune needs --update FILE")
 			}
 			if o.Name != "" {
-				if o.Text, err = yamlfile.ReadFile(o.Name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				if o.Text, err = yamlfile.ReadFile(o.Name); err != nil && (o.Prune || !errors.Is(err, fs.ErrNotExist)) {
 					return usage("--update: %w", err)
 				}
 			}

@@ -40,9 +40,10 @@ func TestRerunsMergeIntoOneResult(t *testing.T) {
 func TestBehaviorsAreSelectedByName(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	expectExitAndOutput(t, dir, 0, "proxy-affinity-timeout (MUST)", "explain", "affinity", "timeouts")
+	expectExitAndOutput(t, dir, 0, "proxy-affinity-timeout (MUST)", "explain", "session", "affinity")
 	expectExitAndOutput(t, dir, 64, "did you mean conflicts?", "list", "--focus", "conflict")
-	if out := expectExitAndOutput(t, dir, 0, "proxy-affinity-timeout-1", "list", "--focus", "affinity timeouts,band-offsets", "--skip", "band offsets"); strings.Contains(out, "alloc-band-") {
+	out := expectExitAndOutput(t, dir, 0, "proxy-affinity-timeout-1", "list", "--focus", "session affinity,band-offsets", "--skip", "band offsets")
+	if strings.Contains(out, "alloc-band-") {
 		t.Errorf("a skipped behavior is selected:\n%s", out)
 	}
 }

@@ -22,7 +22,12 @@ func (f *runFlags) loadReportToResume() (err error) {
 		return usage("--resume: %w; omit it to start over", err)
 	}
 	if dir := f.ReportDir; bundle.Is(dir) {
-		f.Reopen = func() error { return bundle.Unseal(dir) }
+		f.Reopen = func() error {
+			if err := bundle.Unseal(dir); err != nil {
+				return usage("--resume: %w", err)
+			}
+			return nil
+		}
 	}
 	f.Seed = cmp.Or(f.Seed, f.Earlier.Seed)
 	return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
@@ -158,7 +159,7 @@ func exitErrorFor(ctx context.Context, result *report.Report, err error) error {
 		return errorIfInterrupted(ctx, err)
 	case errors.As(err, &exit):
 		return err
-	case errors.Is(err, pipeline.ErrAnotherRun):
+	case errors.Is(err, pipeline.ErrAnotherRun), errors.Is(err, candidate.ErrContradiction):
 		return usage("%w", err)
 	case errors.As(err, &environment):
 		return &exitError{report.ExitUnknown, err}

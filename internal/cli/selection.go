@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
@@ -61,8 +60,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		if len(c.Features) == 0 {
 			c.Features = file.Features
 		}
-		c.Profiles, c.ClaimedSuites, c.Submitter = file.Profiles, file.Suites, file.Submitter
-		c.Declare = func(tested candidate.Candidate) candidate.Candidate { return declaredCandidate{tested, file} }
+		c.Profiles, c.ClaimedSuites, c.Submitter, c.Declare = file.Profiles, file.Suites, file.Submitter, file.declare
 	}
 	if len(f.profiles) > 0 {
 		c.Profiles = nil

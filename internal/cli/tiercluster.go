@@ -189,11 +189,8 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 		findings = preflight.ForCertificate(findings, p.Gaps(c), p.Certificate)
 	}
 	fmt.Fprint(p.Out, p.Preview(c))
-	what := c.Describe()
-	if p.Declare != nil {
-		what = p.Declare(c).Describe()
-	}
-	server := newFinding("API server", "Kubernetes "+what.Version, nil)
+	what, err := p.Describe(c)
+	server := newFinding("API server", "Kubernetes "+what.Version, err)
 	if binary := what.EmulatedBy(); binary != "" {
 		server.Detail += ", emulated by " + binary + "; the checks test the emulated version"
 	}

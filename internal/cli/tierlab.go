@@ -5,8 +5,10 @@ import (
 	"context"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/anonymize"
 	"github.com/service-conformance/conformance/internal/run/observe"
@@ -119,7 +121,9 @@ func (t *labTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 		target.Monitors = []pipeline.Monitor{{Name: "the lab's storage", Watch: func(ctx context.Context) error { return waitForEtcdExit(ctx, components) }}}
 		target.Annotate = func(run *report.Run) {
 			logs := filepath.Join(p.ReportDir, report.LogsFolder)
-			if p.Certificate {
+			if p.Certificate || slices.ContainsFunc(f.optionTable, func(o options.Option) bool {
+				return o.Traits&(options.Shell|options.NoRerun) == options.Shell && f.flagSet.Changed(o.Name) // a command of the user writes to them
+			}) {
 				logs = filepath.Join(anonymize.PrivateDir(p.ReportDir), tierLab)
 			}
 			run.Ended = append(saveLogs(p.Out, components, logs), run.Ended...)

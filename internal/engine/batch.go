@@ -131,19 +131,19 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 }
 
 // awaitTrials resends the probes until all have their expected outcome. It gives up after a quarter of the
-// timeout if each probe that still fails shows a known deviation or repeats an earlier failure.
+// timeout if each probe that still fails shows a known deviation, or what a search has already reported and tolerates.
 func (st *Stage) awaitTrials(ctx context.Context, what string, trials []probeTrial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	failed := st.alreadyFailed(st.failedRequirements...)
-	repeats := func(id spec.ID) bool { return failed.repeats(id) || st.isTolerated(id) }
-	mayBeKnown := func(id spec.ID) bool { return repeats(id) || state.KnownToBreak(id) || state.KnownBug(id, bug.Facts{}) }
+	mayBeKnown := func(id spec.ID) bool {
+		return st.isTolerated(id) || state.KnownToBreak(id) || state.KnownBug(id, bug.Facts{})
+	}
 	if !slices.ContainsFunc(trials, func(t probeTrial) bool { return !t.isControl && slices.ContainsFunc(t.requirements, mayBeKnown) }) {
 		return st.net.Await(ctx, what, st.convergenceTimeout, casesOf(trials)...)
 	}
 	return st.net.AwaitUnless(ctx, what, st.convergenceTimeout, func(i int, o check.Observation) bool {
 		id := trials[i].brokenRequirement(o.Outcomes)
 		o.Case.Facts.Breaks = id
-		return !trials[i].isControl && id != "" && (repeats(id) || state.KnownBug(id, o.Case.Facts))
+		return !trials[i].isControl && id != "" && (st.isTolerated(id) || state.KnownBug(id, o.Case.Facts))
 	}, casesOf(trials)...)
 }
 

@@ -70,9 +70,6 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) f
 		if i < 0 {
 			named := shrinkAndAssign(f)
 			i, causes = len(causes), append(causes, &failureCause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
-			if facts := named.reportedCase.Facts; bug.Level(facts.Breaks) > bug.Level(f.reportedCase.Facts.Breaks) { // shrinking met a worse bug
-				causes[i].failedProbes = []bug.Facts{facts}
-			}
 		}
 		causes[i].failedProbes = bug.Add(causes[i].failedProbes, f.reportedCase.Facts)
 	}
@@ -119,12 +116,16 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 			}
 		}
 	}
-	if canSync && st.env.AwaitIngress == nil && !st.isReplaying { // do not shrink if each attempt would provision a load balancer
+	canRerun := canSync && st.env.AwaitIngress == nil // otherwise each attempt would provision a load balancer
+	if canRerun {
+		all = st.testPremises(ctx, all)
+	}
+	if canRerun && !st.isReplaying {
 		d.deadline = st.now().Add(harness.ShrinkTime(shrinkTimePerCheck))
 		all = d.retestWithoutAffinity(ctx, all)
 	}
 	slices.SortStableFunc(all, func(a, b finding) int {
-		return cmp.Or(a.rank()-b.rank(), a.phaseIndex()-b.phaseIndex(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
+		return cmp.Or(b.requirementLevel()-a.requirementLevel(), a.phaseIndex()-b.phaseIndex(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
 	})
 	for _, c := range mergeCauses(groupByCause(all, st.runsHistories, func(f finding) finding { return d.shrinkAndAssign(ctx, f) })) {
 		c.reportedCase.Shrunk = !slices.Contains(c.failedProbes, c.reportedCase.Facts)
@@ -139,7 +140,7 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 		}
 		if reported = append(reported, r); st.search != nil {
 			// Only the shrunk case identifies the bug. The settings of the others are accidents of their histories, which no baseline could list.
-			r.Observations[0].Shrunk, r.Observations[0].Similar = false, nil
+			r.Observations[0].Shrunk, r.Observations[0].Similar = c.reduction == naming.Minimal, nil
 			st.search.Report(r, c.history())
 		}
 	}
@@ -162,7 +163,7 @@ func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding
 		f = d.shrink(ctx, f, d.shrinkDeadline())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
-	// A probe that repeats another check's failure may have had a shorter timeout, so it proves no new bug. Report it under the already failed requirement.
+	// Without a minimal scenario, nothing shows that a repeated failure is a new bug.
 	if d.isRepeat(&originalFinding) && !reduced && f.earlierFailedRequirement == "" {
 		f = originalFinding
 		f.earlierFailedRequirement = f.requirement

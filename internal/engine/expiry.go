@@ -148,7 +148,7 @@ func (tb *testbed) recordTimeoutFailure(t *probeTrial, s *sessions.Session, o *c
 func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.reportedCase.Facts.Observed == bug.AffinityKept }
-	for i := slices.IndexFunc(all, kept); i >= 0 && d.now().Before(d.deadline); i = slices.IndexFunc(all, kept) {
+	for i := slices.IndexFunc(all, kept); i >= 0; i = slices.IndexFunc(all, kept) {
 		stuck, plain := all[i], scenario.Clone(all[i].scenario)
 		for _, state := range plain.States {
 			for k := range state.Services {

@@ -28,7 +28,7 @@ type finding struct {
 	passingVariants []scenario.Scenario // the slightly smaller scenarios that passed during shrinking
 	notes           []string
 	unanswered      bool // no request of the probe got a response
-	hurried         bool // the probe repeated an earlier failure, and so had only a part of the time limit
+	hurried         bool // the probe showed a known or tolerated failure, and so had only a part of the time limit
 	// dependsOnPinnedBackend is set if the failure depends on which backend session affinity happened to choose.
 	dependsOnPinnedBackend bool
 	reduction              naming.Reduction // how far the scenario was shrunk
@@ -48,14 +48,6 @@ func (f *finding) phaseIndex() int {
 	return 0
 }
 
-// rank returns a sort key that puts hurried findings after the others of their level, because they may only show that a proxy is slow.
-func (f *finding) rank() int {
-	if f.hurried {
-		return 1 - 2*f.requirementLevel()
-	}
-	return -2 * f.requirementLevel()
-}
-
 func (st *Stage) requirementChooser() *naming.Check {
 	return &naming.Check{
 		History: st.runsHistories, Plan: st.usesSingleBatch, Updated: st.updatedFieldRequirement, Plain: st.plainRequirement, Subject: st.subjectRequirement,
@@ -68,7 +60,7 @@ func (d *diagnosis) requirementToReport(f *finding) spec.ID {
 	facts := f.reportedCase.Facts
 	return d.requirementChooser().Name(naming.Failure{
 		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Control: f.isControl, Repeats: f.earlierFailedRequirement,
-		Unanswered: f.unanswered, Reached: facts.Observed != bug.NoAnswer && facts.Observed != bug.BrokenConnection, Evident: facts.Evident(),
+		Unanswered: f.unanswered, Reached: facts.Observed != bug.NoAnswer && facts.Observed != bug.BrokenConnection,
 	})
 }
 
@@ -93,6 +85,12 @@ func (f *finding) isTimed() bool {
 }
 
 func (f *finding) requirementLevel() int { return bug.Level(f.requirement) }
+
+// mayStandFor reports whether f, the failure of a simpler scenario, may be shown in place of the original. Any MUST may stand for a MUST. Below that level
+// the requirement must be the same, because another one may be a premise that was never tested.
+func (f *finding) mayStandFor(original *finding) bool {
+	return f.requirement == original.requirement || spec.Default().Get(f.requirement).Level == spec.Must && f.requirementLevel() == original.requirementLevel()
+}
 
 // diagnosisOrder returns a sort key. Findings with a lower key are diagnosed first, because they are more likely to show the root cause.
 func (st *Stage) diagnosisOrder(f *finding) int {

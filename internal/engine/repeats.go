@@ -13,16 +13,16 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failedIDs lists the requirements that have already failed. A repeated failure needs no long wait and no shrinking.
-type failedIDs []spec.ID
-
 // alreadyFailed is state.AlreadyFailed. It returns nil with real load balancers, which may fail those requirements for new reasons.
-func (st *Stage) alreadyFailed(inThisCheck ...spec.ID) failedIDs {
+func (st *Stage) alreadyFailed() failedIDs {
 	if st.env.AwaitIngress != nil {
 		return nil
 	}
-	return state.AlreadyFailed(inThisCheck...)
+	return state.AlreadyFailed()
 }
+
+// failedIDs lists the requirements that have already failed. A repeated failure needs no shrinking.
+type failedIDs []spec.ID
 
 // genericRequirements can be broken by many unrelated bugs: no backend responds on a cluster IP, or traffic fails on an IP that
 // several Services share. Only shrinking shows which setting is at fault.
@@ -79,7 +79,7 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 			return f
 		}
 		k := slices.IndexFunc(rest, func(g finding) bool {
-			return !g.isControl && !g.isKnownDeviation() && g.requirementLevel() == f.requirementLevel()
+			return !g.isControl && !g.isKnownDeviation() && g.mayStandFor(&f)
 		})
 		if k < 0 {
 			break

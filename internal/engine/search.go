@@ -215,7 +215,7 @@ func (st *Stage) isNews(f *finding) bool {
 		return true
 	}
 	kind := toleratedFailure{f.requirement, f.reportedCase.Facts.Observed, f.isKnownDeviation()}
-	if slices.Contains(st.toleratedFailures, kind) {
+	if slices.Contains(st.toleratedFailures, kind) || f.hurried && !kind.isKnown { // a shortened wait is no evidence of a new failure
 		return false
 	}
 	st.toleratedFailures = append(st.toleratedFailures, kind)

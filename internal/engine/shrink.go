@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -56,7 +55,7 @@ func (d *diagnosis) shrinkDeadline() time.Time {
 const passesToRuleOutSettings = 6
 
 // shrink reduces the scenario of f as long as it still fails. The attempts do not verify the client's connectivity, so they are weak evidence,
-// and count only if they fail at the same level (MUST or SHOULD) as f. A failure of a higher level must be confirmed by a normal run.
+// and count only if they may stand for f.
 func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	f = d.rerunWithoutTriggers(ctx, f)
@@ -70,10 +69,9 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 	} else if f.dependsOnPinnedBackend {
 		copies = d.maxBatchSize()
 	}
-	var higher *finding
 	var passingVariants []scenario.Scenario // the variants that passed since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
-		minimal = higher == nil && d.now().Before(deadline) && !d.isRepeat(&found) && !shrinkBudgetSpent()
+		minimal = d.now().Before(deadline) && !d.isRepeat(&found) && !shrinkBudgetSpent()
 		if !minimal {
 			return nil
 		}
@@ -102,10 +100,8 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // ignore: the original failure was about deletion or recreation, and this one is not
 				case g.isKnownDeviation() && g.unanswered != f.unanswered: // ignore: this different failure is a known deviation, and would hide the original failure
 				case g.reportedCase.Facts.Observed == bug.NoAnswer && !f.showsNoEndpoints(): // ignore: this is a different failure, or the proxy is still catching up
-				case g.requirementLevel() == f.requirementLevel():
+				case g.mayStandFor(&f):
 					result = g
-				case g.requirementLevel() > f.requirementLevel() && d.mayRaiseTo(g.requirementLevel()):
-					higher = cmp.Or(higher, g)
 				}
 			}
 			results = append(results, result)
@@ -128,15 +124,9 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		d.spendShrinkBudget(&f)
 	}
 	f.passingVariants = passingVariants
-	if higher != nil {
-		started := d.now()
-		if confirmed := d.runWithPortRetries(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].isControl {
-			return d.shrink(ctx, confirmed[0], deadline.Add(d.now().Sub(started)))
-		}
-	}
 	// The settings left after shrinking explain the failure only if the scenario also fails when no other scenario runs beside it.
 	deadline, minimal = d.now().Add(min(shrinkTimePerFinding, harness.ShrinkTime(shrinkTimePerCheck)/4)), minimal && !d.needsRealIdleTime(f.scenario)
-	for passes := 1; minimal && higher == nil && d.awaitProxySync(ctx, d.controlFamilies); passes++ { // the sync lets the proxies process the last deletions
+	for passes := 1; minimal && d.awaitProxySync(ctx, d.controlFamilies); passes++ { // the sync lets the proxies process the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}
@@ -152,12 +142,6 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		f.addNote("the scenario was not fully reduced, so the cause may be another of its settings")
 	}
 	return f
-}
-
-// mayRaiseTo reports whether shrinking may turn a failure into one of a higher level. On a real clock, how far it gets depends on the
-// machine, so the run must already have failed at that level.
-func (st *Stage) mayRaiseTo(level int) bool {
-	return st.net.Simulated() || slices.ContainsFunc(state.AlreadyFailed(st.failedRequirements...), func(id spec.ID) bool { return bug.Level(id) == level })
 }
 
 // runCandidates runs the given number of copies of each scenario. Scenarios run side by side if they have the same node events, and if

@@ -22,8 +22,6 @@ type Stage struct {
 	tally            tally // counts of the states and probes tested so far
 	unrelatedTraffic *unrelatedTrafficMonitor
 	now              func() time.Time // the clock that limits shrinking
-	// failedRequirements are those that the check's probes have broken so far, apart from known deviations.
-	failedRequirements []spec.ID
 
 	// search is set if the check searches at random. toleratedFailures then lists the kinds of failure after which it has gone on.
 	search            *searching.Search

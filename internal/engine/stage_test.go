@@ -163,8 +163,8 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d: %+v", name, got, j.want, j.results)
 		}
 	}
-	if !slices.Equal(hurried, []bool{false, true, false}) {
-		t.Errorf("the shortened waits are %v, but only the second failure is a repeat", hurried)
+	if !slices.Equal(hurried, []bool{false, false, false}) {
+		t.Errorf("the shortened waits are %v, but no failure is known", hurried)
 	}
 	for _, r := range jobs["only leaked ports"].results {
 		if got := r.Outcomes[0].Reason; got != verdict.Precondition {

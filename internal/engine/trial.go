@@ -136,10 +136,10 @@ func (st *Stage) recordObservation(ctx context.Context, t *probeTrial, o check.O
 			unanswered:             !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
 		f.serviceNames = t.serviceNames
-		f.hurried = o.Case.Waited > 0 && o.Case.Waited < check.Bounded(st.net.Patiently(st.convergenceTimeout)).Seconds()
-		if countsInResults && !t.isControl && !f.isKnownDeviation() && !slices.Contains(st.failedRequirements, requirement) {
-			st.failedRequirements = append(st.failedRequirements, requirement)
+		if st.search != nil && requirement == spec.ProxyAffinityTimeoutDefault { // a search draws the timeout at random, and the default is one of its values
+			f.reportedCase.Facts.Breaks = spec.ProxyAffinityTimeout
 		}
+		f.hurried = o.Case.Waited > 0 && o.Case.Waited < check.Bounded(st.net.Patiently(st.convergenceTimeout)).Seconds()
 		if observed.StatusOverwritten {
 			f.addNote("something replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass")
 		}

@@ -24,7 +24,7 @@ type BaselineOptions struct {
 }
 
 // Baseline returns an expectations file that accepts the failures of the reports. It lists the checks that failed a MUST or were inconclusive,
-// and has an entry without conditions for each other requirement that failed. The reasons and comments of an existing file are kept. The notes
+// and has an entry for each other requirement that failed. The reasons and comments of an existing file are kept. The notes
 // say what has changed, and what no entry can accept.
 func Baseline(o BaselineOptions, reports ...*Report) (text []byte, notes []string, err error) {
 	file, err := openBaseline(o.Name, o.Text)
@@ -55,9 +55,8 @@ type baselineUpdate struct {
 // baselineRun is a report, with the verdicts that it has under the built-in known deviations alone.
 type baselineRun struct {
 	*retester
-	// deviations are the built-in ones, and the entries of the file that applied to the run before the update.
-	deviations []*Expectation
-	failing    map[string]bool
+	failing map[string]bool
+	builtIn []*Expectation
 }
 
 func (u *baselineUpdate) note(format string, args ...any) {
@@ -79,17 +78,41 @@ func (u *baselineUpdate) addReport(r *Report) error {
 	}
 	builtIn, err := Expectations{Extends: u.extends}.WithBuiltIn(&r.Candidate)
 	deviations := (&Run{Candidate: r.Candidate, Expectations: builtIn}).deviationsInForce()
-	m := &baselineRun{retester: r.recomputed(func(*CheckVerdict) []*Expectation { return deviations }).newRetester(), deviations: deviations}
-	for _, e := range u.entries {
-		if e.AppliesTo(&r.Candidate) && !e.acceptsNothing() {
-			m.deviations = append(m.deviations, new(e.Expectation))
-		}
+	m := &baselineRun{retester: r.recomputed(func(*CheckVerdict) []*Expectation { return deviations }).newRetester(), builtIn: deviations}
+	m.failing, u.runs = m.failingChecks(u.deviationsOf(m)), append(u.runs, m)
+	s, lacking := cmp.Or(r.Selection, &Selection{}), r.lacking()
+	if len(r.Skipped) > 0 && len(u.stored.Deviations) == 0 { // the run says nothing new about them
+		u.keepSkipped(r.Skipped)
+		u.seed, u.without = cmp.Or(u.seed, s.BaselineSeed), s.BaselineWithout
 	}
-	m.failing, u.runs = m.failingChecks(m.deviations), append(u.runs, m)
-	if r.Selection == nil || !r.Selection.Searches() {
+	if !s.Searches() {
+		if u.seed == 0 {
+			u.without = bug.SetOf(lacking...)
+		}
+		u.without = bug.SetOf(slices.DeleteFunc(lacking, func(name string) bool { return !u.without.Has(name) })...)
 		u.seed, u.catalogue = cmp.Or(u.seed, r.Seed), max(u.catalogue, catalogues.Version(r.Catalogue))
 	}
 	return err
+}
+
+// deviationsOf returns the built-in known deviations of a run, and the entries that apply to it so far.
+func (u *baselineUpdate) deviationsOf(m *baselineRun) []*Expectation {
+	all := slices.Clone(m.builtIn)
+	for _, e := range u.entries {
+		if e.AppliesTo(&m.Candidate) && !e.acceptsNothing() {
+			all = append(all, &e.Expectation)
+		}
+	}
+	return all
+}
+
+// keepSkipped adds the entries of an earlier baseline, whose checks a run skipped.
+func (u *baselineUpdate) keepSkipped(skipped []Expectation) {
+	for _, x := range withoutLines(skipped) {
+		if !slices.ContainsFunc(u.entries, func(e *baselineEntry) bool { return e.Expectation == x }) {
+			u.entries = append(u.entries, &baselineEntry{Expectation: x, changed: true})
+		}
+	}
 }
 
 func (u *baselineUpdate) anyRun(holds func(*baselineRun) bool) bool {
@@ -121,7 +144,7 @@ func (u *baselineUpdate) review(e *baselineEntry) (remove bool) {
 		}
 	}
 	if u.Prune && len(untried) > 0 && !e.Intermittent && !e.acceptsNothing() {
-		advice := confirmAdvice(&e.Expectation, u.seed)
+		advice := cmp.Or(u.runs[0].whyNoProofOfFix(&e.Expectation, u.seed, u.without), confirmAdvice(&e.Expectation, u.seed))
 		u.note("%s stays, because the reports do not show whether %s still fails; %s", place, shortList(untried, maxSummaryIDs), advice)
 	}
 	return false
@@ -133,7 +156,10 @@ func (u *baselineUpdate) fateOf(e *baselineEntry) (passed, untried []string) {
 	sortOut := func(name string, fails, passes func(*baselineRun) bool) {
 		switch {
 		case u.anyRun(fails):
-		case u.anyRun(func(m *baselineRun) bool { return m.canShowFix(&e.Expectation, u.seed) && passes(m) }):
+		case u.anyRun(func(m *baselineRun) bool {
+			return passes(m) && m.whyNoProofOfFix(&e.Expectation, u.seed, u.without) == ""
+		}),
+			e.Checks != "" && checkid.Title(checkid.Resolve(name)) == "": // no such check exists
 			passed = append(passed, name)
 		default:
 			untried = append(untried, name)
@@ -151,24 +177,25 @@ func (u *baselineUpdate) fateOf(e *baselineEntry) (passed, untried []string) {
 // addFailuresOf adds what the file did not accept of a run.
 func (u *baselineUpdate) addFailuresOf(m *baselineRun) {
 	views := m.failureViews()
-	failures := notAcceptedBy(m.deviations, m.failures)
+	failures := notAcceptedBy(u.deviationsOf(m), m.failures)
 	slices.SortStableFunc(failures, func(a, b failure) int { return indexOfView(views, a) - indexOfView(views, b) })
 	for _, f := range failures {
+		shown := failureView{Requirement: spec.Requirement{ID: f.Requirement}}
+		if i := indexOfView(views, f); i < len(views) && isMust(views[i].Requirement.ID) {
+			shown = views[i]
+		}
 		for _, c := range f.failedCases() {
-			shown := failureView{Requirement: spec.Requirement{ID: f.Requirement}}
-			if i := indexOfView(views, f); i < len(views) && isMust(views[i].Requirement.ID) {
-				shown = views[i]
-			}
 			switch {
-			case !isMust(f.Requirement) && !isMust(c.Breaks) && f.Reason != verdict.Crashed:
-				u.accept(m, f.Requirement, "", bug.Pattern{}, c.Observed)
-				u.accept(m, cmp.Or(c.Breaks, f.Requirement), "", bug.Pattern{}, c.Observed)
+			case lastAccepting(u.deviationsOf(m), &c) != nil:
 			case bug.IsSearch(c.Check):
-				u.acceptFinding(m, f, &c)
+				u.accept(m, &c, bug.SearchGlob, findingPattern(f, &c))
+			case !isMust(c.Broken()) && f.Reason != verdict.Crashed:
+				u.accept(m, &c, "", u.patternBelowMust(c.Broken()))
 			case c.Invariant || f.foundByChance(): // the next run would see it in another check
-				u.accept(m, f.Requirement, "", c.Trigger(), c.Observed)
+				u.accept(m, &c, "", c.Trigger())
 			default:
-				u.list(m, f, shown.Requirement.ID, cmp.Or(shown.symptom.Describe(), c.Observed))
+				e := u.list(m, f, shown.Requirement.ID, cmp.Or(shown.symptom.Describe(), c.Observed))
+				u.name(e, c.Broken())
 			}
 		}
 	}
@@ -181,16 +208,38 @@ func (u *baselineUpdate) addFailuresOf(m *baselineRun) {
 	}
 }
 
-// acceptFinding accepts a case of a search. The next search may meet the bug on another kind of address and report it under another
-// requirement, so the one that the probe broke gets an entry too. If the history passed when it was repeated, its settings are not the cause.
-// The entries then have only the wrong result, and so apply only to searches.
-func (u *baselineUpdate) acceptFinding(m *baselineRun, f failure, c *bug.Case) {
-	pattern, check := c.Trigger(), ""
-	if slices.ContainsFunc(f.Observations, func(o verdict.Case) bool { return o.Unstable && o.Facts == c.Facts }) {
-		pattern.When, check = "", bug.SearchGlob
+// findingPattern returns what identifies a case of a search. Unless its history was reduced to a minimum, its settings may be accidents.
+func findingPattern(f failure, c *bug.Case) bug.Pattern {
+	pattern := c.Trigger()
+	if slices.ContainsFunc(f.Observations, func(o verdict.Case) bool { return o.Facts == c.Facts && (o.Unstable || c.From != "" && !o.Shrunk) }) {
+		pattern.When = ""
 	}
-	u.accept(m, f.Requirement, check, pattern, c.Observed)
-	u.accept(m, cmp.Or(c.Breaks, f.Requirement), check, pattern, c.Observed)
+	return pattern
+}
+
+// patternBelowMust returns the wrong results of a failed SHOULD or MAY, without the kinds of client that only ever passed beside them.
+// It has no conditions if random cases failed, because the next seed can show the same bug in another way.
+func (u *baselineUpdate) patternBelowMust(id spec.ID) (p bug.Pattern) {
+	var failing, passing bug.Set
+	for _, m := range u.runs {
+		for _, f := range m.failures {
+			cases := slices.DeleteFunc(f.failedCases(), func(c bug.Case) bool { return c.Broken() != id })
+			if len(cases) > 0 && f.dependsOnSeed() {
+				return bug.Pattern{}
+			}
+			for _, c := range cases {
+				p.Observed, failing = bug.SetOf(p.Observed, bug.Set(c.Observed)), bug.SetOf(failing, bug.Set(cmp.Or(c.From, "none")))
+				for _, held := range f.Facts(true) {
+					passing = bug.SetOf(passing, bug.Set(held.From))
+				}
+			}
+		}
+	}
+	clients := slices.DeleteFunc(bug.Clients(), func(client string) bool { return passing.Has(client) && !failing.Has(client) })
+	if len(clients) < len(bug.Clients()) && !failing.Has("none") {
+		p.From = bug.SetOf(clients...)
+	}
+	return p
 }
 
 // indexOfView returns the position of the entry under which a report shows the failure, or len(views).
@@ -222,34 +271,40 @@ func (u *baselineUpdate) entryFor(m *baselineRun, id spec.ID, symptom string) *b
 	return e
 }
 
-// accept adds an entry that accepts the cases of a pattern, or widens the one that this update added for the same wrong result.
+// accept adds an entry that accepts case c by a pattern, or widens the one that this update added for the same wrong result.
 // The entry applies to the checks that the glob check matches, or to all if that is empty.
-func (u *baselineUpdate) accept(m *baselineRun, id spec.ID, check string, pattern bug.Pattern, symptom string) {
+func (u *baselineUpdate) accept(m *baselineRun, c *bug.Case, check string, pattern bug.Pattern) {
+	id := c.Requirement
+	if bug.Level(id) != bug.Level(c.Broken()) {
+		id = c.Broken()
+	}
 	e := u.entryOf(m, func(e *baselineEntry) bool {
-		return e.Requirement == id && e.Check == check && e.Checks == "" && !e.acceptsNothing() &&
-			(!e.Typed() || e.added && e.Observed == pattern.Observed)
+		return e.Requirement == id && e.Check == check && e.Checks == "" && !e.acceptsNothing() && e.Observed == pattern.Observed && (e.added || !e.Typed())
 	})
-	isNew := e == nil
-	if isNew {
-		e = u.entryFor(m, id, symptom)
+	if e == nil {
+		e = u.entryFor(m, id, c.Observed)
 		e.Pattern, e.Check, e.added = pattern, check, true
 		u.noteAdded("added an entry for %s", id)
 	}
-	if !e.added {
-		return
-	}
-	before := e.Pattern
-	e.Widen(pattern)
-	if isNew || e.Pattern != before { // shows searches all failed cases, so do not call it for each of them
+	if u.name(e, c.Broken()); e.added {
+		e.Widen(pattern)
 		e.Intermittent = u.anyRun(func(other *baselineRun) bool { return len(other.passedOnCIDRs[id]) > 0 && !other.shows(&e.Expectation) })
 	}
 }
 
-// list adds the check of a failure to the entry of requirement id, unless some entry lists it.
-func (u *baselineUpdate) list(m *baselineRun, f failure, id spec.ID, symptom string) {
+// name lets an entry accept failures of requirement id.
+func (u *baselineUpdate) name(e *baselineEntry, id spec.ID) {
+	if !e.known().Names(id) {
+		e.Also, e.changed = bug.SetOf(e.Also, bug.Set(id)), true
+		u.noteAdded("added %s to the entry for %s", id, e.Requirement)
+	}
+}
+
+// list returns the entry that lists the check of a failure. If there is none, it adds the check to the entry of requirement id.
+func (u *baselineUpdate) list(m *baselineRun, f failure, id spec.ID, symptom string) *baselineEntry {
 	check := checkid.Of(f.check.Check)
-	if u.entryOf(m, func(e *baselineEntry) bool { return e.Checks.Has(check) }) != nil {
-		return
+	if e := u.entryOf(m, func(e *baselineEntry) bool { return e.Checks.Has(check) }); e != nil {
+		return e
 	}
 	// The seed of the file must show the failure every time, or its absence would pass for a fix.
 	intermittent := u.anyRun(func(other *baselineRun) bool { return other.decided(check) && !other.failing[check] }) ||
@@ -262,6 +317,7 @@ func (u *baselineUpdate) list(m *baselineRun, f failure, id spec.ID, symptom str
 	}
 	e.Checks, e.Intermittent, e.changed = bug.SetOf(e.Checks, bug.Set(check)), intermittent, true
 	u.noteAdded("listed %s under %s", check, id)
+	return e
 }
 
 // noteAdded notes an addition to an existing file.

@@ -65,7 +65,7 @@ func resultInState(id spec.ID, title string, state verdict.State, reason verdict
 func jobWith(t *testing.T, file string, s Selection, results ...result.Result) *Report {
 	t.Helper()
 	run := Run{Seed: 1, Selection: &s, Expectations: parseUserExpectations(t, file)}
-	s.Expectations, s.EveryLevel, s.BaselineSeed = "f", true, run.Expectations.Seed
+	s.Expectations, s.EveryLevel, s.BaselineSeed, s.BaselineWithout = "f", true, run.Expectations.Seed, run.Expectations.Without
 	results = slices.Clone(results)
 	for i, r := range results {
 		if slices.ContainsFunc(run.KnownBugs(), func(k bug.Known) bool { return k.SkipReason != "" && k.Lists(r.Check) }) {
@@ -88,7 +88,7 @@ func TestAJobFailsOnAnythingThatItsBaselineLacks(t *testing.T) {
 		want int
 	}{
 		"the same":                    {should, 0},
-		"the SHOULD in another check": {resultWithFailedCases(shouldID, "e", remoteAnswerOverTCP), 0},
+		"the SHOULD in another check": {resultWithFailedCases(shouldID, "e", noAnswerOverUDP), 0},
 		"the SHOULD passes":           {resultWithFailedCases(shouldID, "b"), 0},
 		"the MUST in another check":   {resultWithFailedCases(localDropsID, "e", remoteAnswerOverUDP), 1},
 		"another SHOULD":              {resultWithFailedCases(spec.ProxyHealthCheckResponse, "e", noAnswerOverUDP), 1},
@@ -297,8 +297,10 @@ func TestAListedCheckMayBeWrittenAsAnyReportPrintsIt(t *testing.T) {
 			t.Errorf("%s: %+v", written, list)
 		}
 	}
-	if list := parseUserExpectations(t, fmt.Sprintf(entry, "proxy-hairpin-99")); !strings.Contains(fmt.Sprint(list.Warnings), "there is no check") {
-		t.Errorf("warnings: %q", list.Warnings)
+	for _, written := range []string{"proxy-hairpin-99", "['proxy-hairpin: *']"} {
+		if list := parseUserExpectations(t, fmt.Sprintf(entry, written)); !strings.Contains(fmt.Sprint(list.Warnings), "there is no check") {
+			t.Errorf("%s: warnings %q", written, list.Warnings)
+		}
 	}
 	for _, written := range []string{"[]", "proxy-hairpin-1, observed: no-answer"} {
 		if _, err := ParseExpectations("f", fmt.Appendf(nil, entry, written)); err == nil {
@@ -322,4 +324,102 @@ func FuzzExpectationsFile(f *testing.F) {
 			t.Errorf("the updated file does not cover the bug:\n%s", text)
 		}
 	})
+}
+
+func TestAListedCheckMayFailOnlyWhatItsEntryNames(t *testing.T) {
+	known, another := remoteAnswerOverUDP, noAnswerOverUDP
+	known.Breaks, another.Breaks = localDropsID, spec.ProxyNodePortReachable
+	both := resultWithFailedCases(localDropsID, "a", known, another)
+	file, _ := mustUpdateBaseline(t, reportOf(resultWithFailedCases(localDropsID, "a", known)), "")
+	updated, _ := mustUpdateBaseline(t, reportOf(both), file)
+	if exitCodeWith(t, file, both) != 1 || exitCodeWith(t, updated, both) != 0 || strings.Count(updated, "drops: a") != 1 {
+		t.Errorf("before the update:\n%s\nand after:\n%s", file, updated)
+	}
+	if exitCodeWith(t, file, resultWithFailedCases(localDropsID, "explored: traffic", known)) != 1 {
+		t.Error("a listed check excuses a search")
+	}
+}
+
+// Shrinking can file a case under any requirement of its level.
+func TestTheExitCodeDoesNotDependOnShrinking(t *testing.T) {
+	for _, ids := range [][2]spec.ID{{localDropsID, spec.ProxyPortsIndependent}, {spec.ProxyTopologyHintsUsed, spec.ProxyReadyUnsetUsed}} {
+		facts := remoteAnswerOverUDP
+		facts.Breaks = ids[0]
+		for i, named := range ids {
+			for _, conditions := range []string{"", ", observed: " + facts.Observed, ", checks: ['proxy-every-way: a']"} {
+				file := fmt.Sprintf("deviations: [{requirement: %s, reason: r%s}]", named, conditions)
+				for _, reported := range ids {
+					res := resultWithFailedCases(reported, "a", facts)
+					res.Check = "proxy-every-way: a"
+					if got := jobWith(t, file, Selection{RunListed: true}, res).ExitCode(); got != i {
+						t.Errorf("reported as %s: exit code %d with %s", reported, got, file)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestAnEntryForAShouldAcceptsOnlyItsWrongResult(t *testing.T) {
+	seen := resultWithFailedCases(shouldID, "a", bug.Facts{From: "external", Observed: bug.Refused})
+	seen.Outcomes[0].Observations = append(seen.Outcomes[0].Observations, verdict.Case{Met: true, Facts: bug.Facts{From: "pod"}})
+	file, _ := mustUpdateBaseline(t, reportOf(seen), "")
+	for facts, want := range map[bug.Facts]int{
+		{From: "external", Observed: bug.Refused}: 0, {From: "node", Observed: bug.Refused}: 0,
+		{From: "pod", Observed: bug.Refused}: 1, {From: "external", Observed: bug.Answered}: 1,
+	} {
+		if got := jobWith(t, file, Selection{}, resultWithFailedCases(shouldID, "b", facts)).ExitCode(); got != want {
+			t.Errorf("%+v: exit code %d with\n%s", facts, got, file)
+		}
+	}
+}
+
+func TestAFindingIsAcceptedOnlyInSearchesAndWithoutItsAccidents(t *testing.T) {
+	file, _ := mustUpdateBaseline(t, reportOf(resultWithFailedCases(localDropsID, "explored: traffic", remoteAnswerOverUDP)), "")
+	if exitCodeWith(t, file, resultWithFailedCases(localDropsID, "explored: traffic", remoteAnswerOverTCP)) != 0 ||
+		exitCodeWith(t, file, resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)) != 1 {
+		t.Error(file)
+	}
+}
+
+func TestANewBaselineKeepsTheEntriesOfSkippedChecks(t *testing.T) {
+	known, other := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b")
+	file, _ := mustUpdateBaseline(t, Build(Run{Seed: 1}, []result.Result{known}), "")
+	if again, _ := mustUpdateBaseline(t, jobWith(t, file, Selection{}, known, other), ""); again != file {
+		t.Errorf("got\n%s\nwant\n%s", again, file)
+	}
+}
+
+func TestAShardMayHaveOnlyListedChecks(t *testing.T) {
+	known := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
+	file, _ := mustUpdateBaseline(t, reportOf(known), "")
+	if code := jobWith(t, file, Selection{Shard: &Shard{Index: 1, Checks: 2}}, known).ExitCode(); code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+func TestAnUpdateKeepsCommentsInTheirPlace(t *testing.T) {
+	const file = `deviations:
+- requirement: proxy-hairpin
+  reason: "it\u0092s" # ours
+  checks:
+  - proxy-hairpin-1 # slow
+  - proxy-hairpin-98
+# Parked
+
+# Gone
+- {requirement: proxy-hairpin, reason: r, checks: proxy-hairpin-99}
+`
+	for text, want := range map[string][]string{
+		file:                                   {"s\" # ours\n", "- proxy-hairpin-1 # slow\n", "# Parked"},
+		strings.ReplaceAll(file, "\n", "\r\n"): {"- proxy-hairpin-1 # slow\r\n", "# Parked"},
+		"deviations: [] # none yet\n":          {"deviations: # none yet\n"},
+		"deviations: [{requirement: proxy-hairpin, reason: \"it\\u0092s\", blocks: proxy-hairpin-1}]": {`"it\x92s"`},
+	} {
+		got, _, err := Baseline(BaselineOptions{Text: []byte(text), Prune: true}, reportOf(resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)))
+		if err != nil || strings.Contains(string(got), "hairpin-9") || strings.Contains(string(got), "# Gone") ||
+			slices.ContainsFunc(want, func(s string) bool { return !strings.Contains(string(got), s) }) {
+			t.Errorf("error %v, want %q in\n%s", err, want, got)
+		}
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -23,8 +24,9 @@ deviations: []
 type baselineFile struct {
 	entries []*baselineEntry
 	extends string
-	// seed and catalogue are those of the run that the file was made from.
+	// seed, without and catalogue are those of Expectations.
 	seed      int64
+	without   bug.Set
 	catalogue int
 
 	text       []byte
@@ -35,11 +37,11 @@ type baselineFile struct {
 
 type baselineEntry struct {
 	Expectation
-	// node is nil for a new entry. A changed entry is written anew, with the comments of its old fields above it.
+	// node is nil for a new entry. One of an earlier format is written anew, with the comments of its old fields above it.
 	node     *yaml.Node
 	comments []string
 	// added is set if this update wrote the conditions of the entry.
-	changed, added bool
+	changed, added, earlier bool
 }
 
 func openBaseline(name string, data []byte) (*baselineFile, error) {
@@ -52,120 +54,100 @@ func openBaseline(name string, data []byte) (*baselineFile, error) {
 		return nil, err
 	}
 	f.root, f.stored = f.document.Content[0], parsed
-	f.extends, f.seed, f.catalogue = parsed.Extends, parsed.Seed, parsed.Catalogue
+	f.extends, f.seed, f.without, f.catalogue = parsed.Extends, parsed.Seed, parsed.Without, parsed.Catalogue
 	_, f.list = yamlfile.Member(f.root, "deviations")
 	if f.list == nil {
 		f.list = &yaml.Node{}
-		f.root.Content = append(f.root.Content, yamlOf("deviations"), f.list)
+		f.root.Content = append(f.root.Content, yamlfile.NodeOf("deviations"), f.list)
 	}
 	if len(f.list.Content) != len(parsed.Deviations) {
 		return nil, fmt.Errorf("%s: deviations must be a plain list to be updated", name)
 	}
 	for i, stored := range parsed.Deviations {
 		stored.Own = true
-		comments := commentsIn(f.list.Content[i])
+		var comments []string
+		if stored.isEarlier() {
+			comments = yamlfile.CommentsIn(f.list.Content[i])
+		}
 		for _, x := range stored.migrated() {
 			changed := stored.isEarlier() && !x.acceptsNothing()
-			f.entries = append(f.entries, &baselineEntry{Expectation: x, node: f.list.Content[i], comments: comments, changed: changed})
+			f.entries = append(f.entries, &baselineEntry{Expectation: x, node: f.list.Content[i], comments: comments, changed: changed, earlier: stored.isEarlier()})
 			comments = nil
 		}
 	}
 	return f, nil
 }
 
-// set gives a top-level field a value, and keeps its comments. A new field goes before the list of entries.
-func (f *baselineFile) set(field string, value any) {
-	if _, node := yamlfile.Member(f.root, field); node != nil {
-		node.Kind, node.Tag, node.Style, node.Value, node.Content = yaml.ScalarNode, "", 0, fmt.Sprint(value), nil
-		return
-	}
-	f.root.Content = slices.Insert(f.root.Content, slices.Index(f.root.Content, f.list)-1, yamlOf(field), yamlOf(value))
-}
-
 // encode returns the text of the file. That is the original if nothing has changed.
 func (f *baselineFile) encode() ([]byte, error) {
 	var nodes []*yaml.Node
+	changed := f.stored.Catalogue != 0 && f.stored.Catalogue != f.catalogue
 	for _, e := range f.entries {
-		nodes = append(nodes, e.toYAML())
+		nodes, changed = append(nodes, e.toYAML()), changed || e.changed
 	}
-	if slices.Equal(nodes, f.list.Content) && (f.stored.Catalogue == 0 || f.stored.Catalogue == f.catalogue) {
+	if !changed && slices.Equal(nodes, f.list.Content) {
 		return f.text, nil
 	}
-	f.list.Kind, f.list.Tag, f.list.Style, f.list.Value, f.list.Content = yaml.SequenceNode, "", 0, "", nodes
+	removed := slices.DeleteFunc(slices.Clone(f.list.Content), func(n *yaml.Node) bool { return slices.Contains(nodes, n) })
+	yamlfile.SetField(f.root, "deviations", &yaml.Node{Kind: yaml.SequenceNode, Content: nodes})
 	if key, run := yamlfile.Member(f.root, earlierRunField); key != nil {
-		comments := slices.Concat([]string{f.document.HeadComment}, commentsIn(key), commentsIn(run))
+		comments := slices.Concat([]string{f.document.HeadComment}, yamlfile.CommentsIn(key), yamlfile.CommentsIn(run))
 		f.document.HeadComment = strings.TrimSpace(strings.Join(comments, "\n"))
 		f.root.Content = slices.DeleteFunc(f.root.Content, func(n *yaml.Node) bool { return n == key || n == run })
 	}
 	if f.stored.Format != 0 {
-		f.set("format", expectationsFormat)
+		yamlfile.SetField(f.root, "format", yamlfile.NodeOf(expectationsFormat))
 	}
 	if f.seed != 0 {
-		f.set("seed", f.seed)
+		yamlfile.SetField(f.root, "seed", yamlfile.NodeOf(f.seed))
+		yamlfile.SetField(f.root, "without", yamlfile.NodeOf(f.without))
 	}
 	if f.catalogue != 0 {
-		f.set("catalogue", f.catalogue)
+		yamlfile.SetField(f.root, "catalogue", yamlfile.NodeOf(f.catalogue))
 	}
 	var text bytes.Buffer
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
 	encoder.CompactSeqIndent()
 	err := errors.Join(encoder.Encode(&f.document), encoder.Close())
+	updated := yamlfile.RestoreComments(f.text, text.Bytes(), removed)
 	if err == nil {
-		_, err = parseExpectations("the updated file", text.Bytes())
+		_, err = parseExpectations("the updated file", updated)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; if the file has YAML anchors, write their values out and try again", err)
 	}
-	return text.Bytes(), nil
+	if bytes.Contains(f.text, []byte("\r\n")) {
+		return bytes.ReplaceAll(updated, []byte("\n"), []byte("\r\n")), nil
+	}
+	return updated, nil
 }
 
+// toYAML returns the node of the entry. An entry of the file keeps its node, where an update changes only the fields checks and also.
 func (e *baselineEntry) toYAML() *yaml.Node {
 	if !e.changed {
 		return e.node
 	}
-	x := e.Expectation
-	x.Own, x.Line, x.Check, x.Checks = false, 0, checkid.Of(x.Check), ""
-	node := yamlOf(x)
-	node.Style, node.HeadComment = 0, strings.Join(e.comments, "\n")
-	if e.Checks != "" { // one to a line, so that a change is easy to review
-		checks := &yaml.Node{Kind: yaml.SequenceNode}
-		for _, id := range e.Checks.List() {
-			checks.Content = append(checks.Content, yamlOf(id))
+	node := e.node
+	if node == nil || e.earlier || node.Kind != yaml.MappingNode {
+		x := e.Expectation
+		x.Own, x.Line, x.Check, x.Checks = false, 0, checkid.Of(x.Check), ""
+		node = yamlfile.NodeOf(x)
+		node.Style, node.HeadComment = 0, strings.Join(e.comments, "\n")
+		if e.Checks != "" {
+			node.Content = append(node.Content, yamlfile.NodeOf("checks"), &yaml.Node{})
 		}
-		node.Content = append(node.Content, yamlOf("checks"), checks)
+	}
+	yamlfile.SetField(node, "also", yamlfile.NodeOf(e.Also))
+	if _, old := yamlfile.Member(node, "checks"); old != nil {
+		var checks []*yaml.Node // one to a line, so that a change is easy to review
+		for _, id := range e.Checks.List() {
+			checks = append(checks, yamlfile.NodeOf(id))
+			if i := slices.IndexFunc(old.Content, func(n *yaml.Node) bool { return n.Value == id }); i >= 0 {
+				checks[len(checks)-1] = old.Content[i]
+			}
+		}
+		yamlfile.SetField(node, "checks", &yaml.Node{Kind: yaml.SequenceNode, Content: checks})
 	}
 	return node
-}
-
-// commentsIn returns the comments of a node and of all nodes below it.
-func commentsIn(n *yaml.Node) []string {
-	all := []string{n.HeadComment, n.LineComment}
-	for _, child := range n.Content {
-		all = append(all, commentsIn(child)...)
-	}
-	return slices.DeleteFunc(append(all, n.FootComment), func(comment string) bool { return comment == "" })
-}
-
-// yamlOf returns a value as YAML on one line, with its fields in the order of their declaration.
-func yamlOf(value any) *yaml.Node {
-	var document yaml.Node
-	_ = yaml.Unmarshal(asJSON(value), &document) // JSON is YAML
-	simplifyYAML(document.Content[0])
-	return document.Content[0]
-}
-
-// simplifyYAML removes the quotes that a node does not need, and the brackets around a single value.
-func simplifyYAML(n *yaml.Node) {
-	for _, child := range n.Content {
-		simplifyYAML(child)
-	}
-	switch {
-	case n.Kind == yaml.SequenceNode && len(n.Content) == 1:
-		*n = *n.Content[0]
-	case n.Value == "true" || n.Value == "false" || n.Tag == "!!int":
-		n.Style, n.Tag = 0, ""
-	case n.Kind == yaml.ScalarNode:
-		_ = n.Encode(n.Value) // a string always encodes
-	}
 }

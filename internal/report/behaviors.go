@@ -40,7 +40,7 @@ type BehaviorVerdict struct {
 	// Failed lists the MUST requirements that make the behavior fail, and KnownDeviations its requirements that failed as expected.
 	Failed          []spec.ID `json:"failed,omitempty"`
 	KnownDeviations []spec.ID `json:"knownDeviations,omitempty"`
-	// BlockedBy lists the failed requirements that probably left the behavior inconclusive.
+	// BlockedBy lists the failed requirements that probably made the behavior fail or left it inconclusive.
 	BlockedBy []spec.ID `json:"blockedBy,omitempty"`
 	// MustsIncomplete counts the MUST requirements that were not fully tested, if the behavior passed in part.
 	MustsIncomplete int `json:"mustsIncomplete,omitempty"`
@@ -54,6 +54,7 @@ func (r *Report) storeBehaviors(groups []verdict.Group, claim *verdict.Claim) {
 	r.BehaviorVerdicts = nil
 	for _, g := range groups {
 		b := BehaviorVerdict{Name: g.Name, Verdict: g.Verdict}
+		isOutside := func(cause spec.ID) bool { return !slices.Contains(b.Failed, cause) }
 		for _, q := range g.Members {
 			switch {
 			case stored[q.ID].KnownDeviation:
@@ -63,6 +64,11 @@ func (r *Report) storeBehaviors(groups []verdict.Group, claim *verdict.Claim) {
 				b.Failed = append(b.Failed, q.ID)
 			case g.Verdict == verdict.Unknown:
 				b.BlockedBy = union(slices.Concat(b.BlockedBy, stored[q.ID].BlockedBy))
+			}
+		}
+		if !slices.ContainsFunc(b.Failed, func(id spec.ID) bool { return !slices.ContainsFunc(stored[id].BlockedBy, isOutside) }) {
+			for _, id := range b.Failed {
+				b.BlockedBy = union(slices.Concat(b.BlockedBy, stored[id].BlockedBy))
 			}
 		}
 		if g.Verdict == verdict.InPart {

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-func TestARowFailsOnlyOnEvidenceAgainstItsBehavior(t *testing.T) {
+func TestAProbableCauseNeverChangesTheVerdictOfARow(t *testing.T) {
 	const local, affinity = "internalTrafficPolicy=Local", "sessionAffinity=ClientIP"
 	failed := func(id spec.ID, when bug.Settings, observed string) result.Result {
 		return resultWithFailedCases(id, "a", bug.Facts{When: when, From: "pod", To: "clusterIP", Observed: observed})
@@ -20,16 +20,16 @@ func TestARowFailsOnlyOnEvidenceAgainstItsBehavior(t *testing.T) {
 		affinity result.Verdict
 	}{
 		"two bugs":      {[]result.Result{ignoresLocal, failed(spec.ProxyAffinityClientIP, affinity, bug.AffinityLost)}, result.NonConformant},
-		"a side effect": {[]result.Result{ignoresLocal, failed(spec.ProxyAffinityClientIP, local+"\n"+affinity, bug.AffinityLost)}, result.Unknown},
+		"a side effect": {[]result.Result{ignoresLocal, failed(spec.ProxyAffinityClientIP, local+"\n"+affinity, bug.AffinityLost)}, result.NonConformant},
 		"only a check of affinity sees the policy ignored": {
-			[]result.Result{failed(spec.ProxyAffinityClientIP, local+"\n"+affinity, bug.RemoteEndpoint)}, result.Unknown,
+			[]result.Result{failed(spec.ProxyAffinityClientIP, local+"\n"+affinity, bug.RemoteEndpoint)}, result.NonConformant,
 		},
 	} {
 		r, rows := Build(Run{}, c.results), map[string]result.Verdict{}
 		for _, b := range r.BehaviorVerdicts {
 			rows[b.Name] = b.Verdict
 		}
-		if rows["affinity-timeouts"] != c.affinity || rows["traffic-policies"] != result.NonConformant || r.ExitCode() != ExitNonConformant {
+		if rows["session-affinity"] != c.affinity || rows["traffic-policies"] != result.NonConformant || r.ExitCode() != ExitNonConformant {
 			t.Errorf("%s: exit code %d, rows %v", name, r.ExitCode(), rows)
 		}
 	}

@@ -162,13 +162,13 @@ func TestAFileAddsToTheBuiltInListsUnlessItTurnsThemOff(t *testing.T) {
 	}
 }
 
-func TestAnEntryFollowsAFailureThatItsCheckBlamesOnAnotherRequirement(t *testing.T) {
+func TestAnEntryDoesNotFollowAFailureThatItsCheckBlamesOnAnotherRequirement(t *testing.T) {
 	blamed := resultWithFailedCases(spec.ProxyHairpin, "a").WithOutcomes([]result.Outcome{
 		{Requirement: spec.ProxyNodePortReachable, State: verdict.Violated, Evidence: "why", Incidental: true, Observations: []verdict.Case{{Facts: noAnswerOverUDP}}},
 		{Requirement: spec.ProxyHairpin, State: verdict.NotReached},
 	})
 	blamed.Failure.Message = "why"
-	for entry, want := range map[string]int{"proxy-hairpin, observed: no-answer": 0, "proxy-hairpin, observed: refused": 1, "proxy-udp-forwarded, observed: no-answer": 1} {
+	for entry, want := range map[string]int{"proxy-hairpin, observed: no-answer": 1, "proxy-nodeport-reachable, observed: no-answer": 0} {
 		if got := exitCodeWith(t, "deviations: [{reason: r, requirement: "+entry+"}]", blamed, resultWithFailedCases(spec.ProxyEveryWay, "b")); got != want {
 			t.Errorf("%s exits %d, want %d", entry, got, want)
 		}

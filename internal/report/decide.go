@@ -30,13 +30,14 @@ func (c *CheckVerdict) toRecord() verdict.Record {
 func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	claim := verdict.Claim{
 		Unserved: r.Candidate.Unserved, Missing: r.missingForFullPass(catalogue), CoversDistribution: r.Selection.covers(catalogue, spec.ProfileDistribution),
-		Unfinished: r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0, UnexpectedPass: len(r.UnexpectedPasses) > 0,
+		Unfinished: r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0, UnexpectedPass: len(r.UnexpectedPasses) > 0, Shard: r.Selection.ofShard(),
 	}
 	for i := range r.Skipped {
 		claim.KnownBroken = append(claim.KnownBroken, r.Skipped[i].Requirement)
 	}
 	if s := r.Selection; s != nil {
 		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial() || len(r.featuresRejectedByAdmission()) > 0
+		claim.OnlyFeatures = !r.Migrated() && len(s.Profiles) > 0 && !slices.Contains(spec.ExpandProfiles(s.Profiles), spec.ProfileCore)
 	}
 	for profile, capability := range essentialCapabilityByProfile {
 		if !r.Candidate.Has(capability) {

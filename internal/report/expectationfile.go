@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -31,6 +32,7 @@ type expectationsFile struct {
 	Extends    string      `json:"extends"`
 	Seed       int64       `json:"seed"`
 	Catalogue  int         `json:"catalogue"`
+	Without    bug.Set     `json:"without"`
 	Deviations []fileEntry `json:"deviations"`
 	earlierFileFields
 
@@ -44,7 +46,7 @@ type fileEntry struct {
 }
 
 func (f *expectationsFile) expectations(own bool) Expectations {
-	list := Expectations{Extends: f.Extends, Seed: f.Seed, Catalogue: f.Catalogue, Warnings: f.warnings}
+	list := Expectations{Extends: f.Extends, Seed: f.Seed, Without: f.Without, Catalogue: f.Catalogue, Warnings: f.warnings}
 	for _, e := range f.Deviations {
 		if e.Own = own; !own {
 			e.Line = 0
@@ -106,7 +108,7 @@ func (e *fileEntry) resolveChecks() (unknown []string) {
 	for i, written := range ids {
 		name := checkid.Resolve(written)
 		name = cmp.Or(checkid.NameInJUnit(name), name)
-		if ids[i] = checkid.Of(name); checkid.Title(name) == "" {
+		if ids[i] = checkid.Of(name); checkid.Title(name) == "" || ids[i] == name && strings.Contains(name, "*") {
 			unknown = append(unknown, written)
 		}
 	}
@@ -126,7 +128,7 @@ func (e *fileEntry) problems() (problems []error) {
 	described.When = withoutRetiredSettings(described.When)
 	problems = append(problems, described.Problems()...)
 	problems = append(problems, e.earlierProblems()...)
-	bad(e.Checks != "" && (e.Typed() || e.Check != ""), "an entry with checks accepts any failure of them; remove its conditions, or the checks")
+	bad(e.Checks != "" && (e.Typed() || e.Check != ""), "an entry with checks has no conditions; remove them, or the checks")
 	bad(e.Checks == "" && e.Typed() && e.Observed == "", "observed is required, or the entry would cover other bugs; report.json has its value")
 	bad(e.Reason == "", "a reason is required")
 	bad(e.Class != "" && !slices.Contains(deviation.Classes, e.Class), "unknown class %q; use one of %v, or omit it", e.Class, deviation.Classes)

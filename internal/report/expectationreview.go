@@ -58,14 +58,16 @@ func (m *retester) isGone(x *Expectation) bool {
 func (m *retester) review(x *Expectation, run *Run, failing map[string]bool) {
 	strict, place := run.Expectations.FailOnUnexpectedPass, fmt.Sprintf("%s:%d: %s", m.list(), x.Line, x.Requirement)
 	gone := !x.Intermittent && !x.Universal && x.Checks == "" && m.isGone(x)
+	s := cmp.Or(m.Selection, &Selection{})
+	noProof := m.whyNoProofOfFix(x, s.BaselineSeed, s.BaselineWithout)
 	switch excluded := x.excludes(&m.Candidate); {
 	case x.Own && x.expired(run.Started):
 		m.noteExpectation("%s expired on %s and no longer covers failures; extend or remove it", place, x.Expires)
 	case x.acceptsNothing():
 		m.noteExpectation("%s is in an earlier format and accepts nothing; `report baseline REPORT --update FILE` lists its checks", place)
 	case x.Checks != "" && excluded == "":
-		m.reviewListed(x, place, strict, failing)
-	case gone && x.Own && !m.canShowFix(x, cmp.Or(m.Selection, &Selection{}).BaselineSeed):
+		m.reviewListed(x, place, noProof, strict, failing)
+	case gone && x.Own && noProof != "":
 	case gone && strict:
 		m.UnexpectedPasses = append(m.UnexpectedPasses, *x)
 	case gone && !x.Own:
@@ -77,7 +79,7 @@ func (m *retester) review(x *Expectation, run *Run, failing map[string]bool) {
 		if strict && !x.Universal && excluded == "" && x.expired(run.Started) && len(m.checksOf(x.Requirement)) > 0 {
 			m.noteExpectation("built-in known deviation %s has been due for review since %s", x.Requirement, x.Expires)
 		}
-	case !m.shows(x) || excluded != "":
+	case !m.shows(x) && x.Check != bug.SearchGlob || excluded != "":
 		if cause := m.whyUnmatched(x); cause != "" {
 			m.noteExpectation("%s matches nothing: %s", place, cause)
 		}
@@ -85,15 +87,15 @@ func (m *retester) review(x *Expectation, run *Run, failing map[string]bool) {
 }
 
 // reviewListed names the checks of an entry that ran and passed.
-func (m *retester) reviewListed(x *Expectation, place string, strict bool, failing map[string]bool) {
+func (m *retester) reviewListed(x *Expectation, place, noProof string, strict bool, failing map[string]bool) {
 	passed := *x
 	passed.Checks = bug.SetOf(slices.DeleteFunc(x.Checks.List(), func(id string) bool { return failing[id] || !m.decided(id) })...)
 	if x.Intermittent || passed.Checks == "" {
 		return
 	}
 	names := strings.Join(passed.Checks.List(), ", ")
-	if seed := cmp.Or(m.Selection, &Selection{}).BaselineSeed; !m.canShowFix(x, seed) {
-		m.noteExpectation("%s: %s passed, but with other samples; %s", place, names, confirmAdvice(x, seed))
+	if noProof != "" {
+		m.noteExpectation("%s: %s passed, but with other samples; %s", place, names, noProof)
 		return
 	}
 	m.noteExpectation("%s: now passing: %s; %s removes that", place, names, pruneCommand)
@@ -133,7 +135,11 @@ func (r *Report) noteOtherSymptoms(deviations []*Expectation) {
 				place = fmt.Sprintf("%s:%d: the known deviation", r.list(), x.Line)
 			}
 			reported[f.Requirement] = true
-			r.noteExpectation("%s of %s has another symptom than this: %s", place, f.Requirement, x.Unlike(cmp.Or(f.cases...)).Describe())
+			if c := cmp.Or(f.cases...); x.Own && c.Breaks != "" && !x.known().Names(c.Breaks) {
+				r.noteExpectation("%s of %s must also name what its cases break: %s", place, f.Requirement, c.Breaks)
+			} else {
+				r.noteExpectation("%s of %s has another symptom than this: %s", place, f.Requirement, x.Unlike(c).Describe())
+			}
 		}
 	}
 }

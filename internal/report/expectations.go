@@ -66,6 +66,8 @@ type Expectations struct {
 	// Seed and Catalogue are those of the run that a baseline was made from. They are zero in other files.
 	Seed      int64 `json:"seed,omitempty"`
 	Catalogue int   `json:"-"`
+	// Without has the features and capabilities that this run lacked.
+	Without bug.Set `json:"-"`
 	// FailOnUnexpectedPass fails the run when the bug of an entry does not occur.
 	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
 	// Warnings name the parts of a file that have no effect.

@@ -139,7 +139,10 @@ func wrap(text string, width, laterWidth int) (lines []string) {
 				end = width + slices.Index(append(rest[width:len(rest):len(rest)], ' '), ' ')
 			}
 		}
-		lines, rest = append(lines, strings.TrimRight(string(rest[:end]), " ")), []rune(strings.TrimLeft(string(rest[end:]), " "))
+		lines, rest = append(lines, strings.TrimRight(string(rest[:end]), " ")), rest[end:]
+		for len(rest) > 0 && rest[0] == ' ' {
+			rest = rest[1:]
+		}
 	}
 	return lines
 }

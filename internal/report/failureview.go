@@ -229,7 +229,7 @@ func hasWorkingDestination(cases []verdict.Case) bool {
 func triggeringSettings(id spec.ID, needs []string) []string {
 	var premise string
 	switch {
-	case sixbehaviors.Of(id) == "affinity-timeouts":
+	case sixbehaviors.Of(id) == "session-affinity":
 		premise = "sessionAffinity: ClientIP"
 	case strings.HasPrefix(string(id), "proxy-internal-local-"):
 		premise = "internalTrafficPolicy: Local"

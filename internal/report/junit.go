@@ -202,8 +202,12 @@ func (c *CheckVerdict) StableName() string {
 // properties say of what the run was, and what it found.
 func (r *Report) properties() []junitProperty {
 	o := r.Overview()
+	name, version := r.Candidate.Implementation, r.Candidate.Version
+	if proxy := r.Candidate.DataPlane; name == catalogues.Kubernetes && proxy.Name != "" && proxy.Name != catalogues.KubeProxy {
+		name, version = proxy.Name, proxy.Version
+	}
 	all := []junitProperty{
-		{"implementation", r.Candidate.Implementation}, {"version", r.Candidate.Version}, {"tier", r.Candidate.Tier},
+		{"implementation", name}, {"version", version}, {"tier", r.Candidate.Tier},
 		{"suiteVersion", r.SuiteVersion}, {"seed", fmt.Sprint(r.Seed)}, {"verdict", string(o.Verdict)}, {"judged", r.judged()},
 		{"subject", o.Subject}, {"scope", o.Scope}, {"catalogueVersion", o.Catalogue},
 	}

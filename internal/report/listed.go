@@ -1,14 +1,17 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/definition"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -51,11 +54,16 @@ func (r *Report) skippedItems() []summaryItem {
 	return items
 }
 
-// unguarded returns the requirements of skipped checks that no other check decided.
+// unguarded returns the requirements of skipped checks that no other check of the run could have failed.
 func (r *Report) unguarded() (ids []spec.ID) {
-	decided := map[spec.ID]bool{}
+	decided, ran := map[spec.ID]bool{}, map[string]bool{}
 	for _, o := range r.outcomesIn(verdict.Held, verdict.Bounded, verdict.Violated) {
-		decided[o.Requirement] = true
+		decided[o.Requirement], ran[o.check.Check] = true, true
+	}
+	for _, d := range definition.Declared() {
+		for _, id := range d.CanFail {
+			decided[id] = decided[id] || ran[d.Name]
+		}
 	}
 	for _, o := range r.outcomesIn(verdict.LeftOut) {
 		if o.Reason == verdict.Listed && !decided[o.Requirement] {
@@ -110,12 +118,36 @@ func (m *retester) decided(id string) bool {
 	return slices.ContainsFunc(m.resultsByCheck[id], (*CheckVerdict).passedOrFailed)
 }
 
-// canShowFix reports whether the run has the cases in which a baseline with the given seed met the bug of entry x. The seed is 0 in other files.
-func (m *retester) canShowFix(x *Expectation, seed int64) bool {
-	if s := m.Selection; seed != 0 && x.Typed() && s != nil && len(s.Focus)+len(s.Skip)+len(s.Suites) > 0 { // any check may have met it
-		return false
+// whyNoProofOfFix says which run could show that the bug of entry x is fixed. It returns "" if this one has the cases in which the bug was met.
+// The seed and what the runs lacked are those of the baseline. The seed is 0 in other files.
+func (m *retester) whyNoProofOfFix(x *Expectation, seed int64, without bug.Set) string {
+	s := cmp.Or(m.Selection, &Selection{})
+	lacking := slices.DeleteFunc(slices.Clone(m.lacks()), without.Has)
+	switch {
+	case m.samples().size == 0, seed != 0 && seed != m.Seed:
+	case seed != 0 && x.Typed() && isMust(x.Requirement) && len(s.Focus)+len(s.Skip)+len(s.Suites) > 0: // any check may have met it
+	case seed != 0 && len(lacking) > 0:
+		return "to confirm a fix, run with " + strings.Join(lacking, ", ") + "; if the baseline's runs lacked that too, add it to the file's field without"
+	default:
+		return ""
 	}
-	return m.samples().size > 0 && (seed == 0 || seed == m.Seed)
+	return confirmAdvice(x, seed)
+}
+
+// lacking returns the features and capabilities that the run did not have. A check has other cases without them.
+func (r *Report) lacking() (names []string) {
+	claim := r.claim(r.catalogue())
+	for _, f := range r.catalogue().FeaturesWithout() {
+		if !claim.Allows(f, r.catalogue()) || slices.Contains(claim.Unserved, f) || r.Candidate.Admission != nil && r.Candidate.Admission.Refused[f] != "" {
+			names = append(names, f)
+		}
+	}
+	for _, c := range []spec.Capability{spec.DualStack, spec.TwoNodes, spec.ThreeNodes, spec.ExternalClient, spec.RoutedClient} {
+		if !r.Candidate.Has(c) {
+			names = append(names, string(c))
+		}
+	}
+	return names
 }
 
 // confirmAdvice says which run can show that the bug of an entry is fixed.
@@ -124,9 +156,12 @@ func confirmAdvice(x *Expectation, seed int64) string {
 	if seed != 0 {
 		flags += fmt.Sprint(" --seed ", seed)
 	}
-	if x.Typed() {
+	switch {
+	case x.Check == bug.SearchGlob:
+		return "remove it yourself once --replay of its finding passes"
+	case x.Typed() && isMust(x.Requirement):
 		selection = "all checks"
-	} else if x.Checks == "" {
+	case x.Checks == "":
 		selection = "--focus " + string(x.Requirement)
 	}
 	return "to confirm a fix, run with " + flags + ", and " + selection

@@ -16,7 +16,7 @@ import (
 
 // lastCatalogueOf returns the last catalogue that a binary wrote with an earlier revision.
 func lastCatalogueOf(revision int) int {
-	if revision == 8 {
+	if revision >= 8 {
 		return 33
 	}
 	return 32
@@ -95,7 +95,21 @@ func (r *Report) migrate() {
 		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && r.countsToward(p.Profile, &v) }).NonConformant
 		p.Requirements.resolveBlocked(min(failed, p.Requirements.Blocked))
 	}
+	if r.Revision >= revisionWithRows {
+		return
+	}
 	// These revisions stored no rows, so the current rules give them.
 	claim := r.claim(r.catalogue())
 	r.storeBehaviors(verdict.Decide(r.records(), claim, verdict.Policy{}, r.catalogue()).Behaviors, &claim)
+}
+
+// earlierAffinityRow is the name that revisionWithRows stored for the row of session affinity.
+const earlierAffinityRow, affinityRow = "affinity-timeouts", "session-affinity"
+
+// renameRow renames a row of the behaviors in a report of revisionWithRows. It does not affect copies of r.
+func (r *Report) renameRow(from, to string) {
+	if i := slices.IndexFunc(r.BehaviorVerdicts, func(b BehaviorVerdict) bool { return b.Name == from }); i >= 0 && r.Revision == revisionWithRows {
+		r.BehaviorVerdicts = slices.Clone(r.BehaviorVerdicts)
+		r.BehaviorVerdicts[i].Name = to
+	}
 }

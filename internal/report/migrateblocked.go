@@ -11,9 +11,12 @@ import (
 // storedBlocked is the verdict with which earlier revisions stored a failed or inconclusive result that has a probable cause.
 const storedBlocked result.Verdict = "blocked"
 
+// revisionWithRows is the first revision that stored the rows of the behaviors, and no "blocked".
+const revisionWithRows = 9
+
 // wasStoredAsBlocked reports whether a result with these causes was stored as "blocked". In early revisions, a pass could outweigh such a result.
 func (r *Report) wasStoredAsBlocked(v result.Verdict, causes []spec.ID) bool {
-	return r.Migrated() && len(causes) > 0 && (v == result.NonConformant || v == result.Unknown)
+	return r.Revision < revisionWithRows && len(causes) > 0 && (v == result.NonConformant || v == result.Unknown)
 }
 
 // blockedReport has the stored values that resolveBlocked replaces.
@@ -28,7 +31,7 @@ type blockedReport struct {
 // resolveBlocked replaces each "blocked" with the result that was shown for it: failed if one of its own cases failed, and otherwise
 // inconclusive. The causes stay in BlockedBy. A "blocked" without a cause stays too, and makes the report invalid.
 func (r *Report) resolveBlocked() {
-	if !r.Migrated() || r.Summary.Checks.Blocked+r.Summary.Requirements.Blocked == 0 {
+	if r.Revision >= revisionWithRows || r.Summary.Checks.Blocked+r.Summary.Requirements.Blocked == 0 {
 		return
 	}
 	r.blocked = &blockedReport{r.Verdict, r.Summary, slices.Clone(r.Profiles), slices.Clone(r.Requirements), nil}
@@ -72,7 +75,7 @@ func (c *Counts) resolveBlocked(failed int) {
 // AsStored returns the report with the verdicts that its file has.
 func (r *Report) AsStored() *Report {
 	stored := *r
-	if r.Migrated() {
+	if r.Revision < revisionWithRows {
 		stored.BehaviorVerdicts = nil
 	}
 	if b := r.blocked; b != nil {
@@ -88,5 +91,7 @@ func (r *Report) AsStored() *Report {
 // MarshalJSON implements json.Marshaler. A report of an earlier revision is written with the verdicts that it stored.
 func (r *Report) MarshalJSON() ([]byte, error) {
 	type plain Report
-	return json.Marshal((*plain)(r.AsStored()))
+	stored := r.AsStored()
+	stored.renameRow(affinityRow, earlierAffinityRow)
+	return json.Marshal((*plain)(stored))
 }

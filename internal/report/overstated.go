@@ -13,7 +13,15 @@ import (
 // Overstatements describes each stored pass, of the run or a profile, that the check results do not support. It is for a report whose
 // verdicts cannot be recomputed, and so applies only rules that every revision followed. The report must have no Problems.
 func (r *Report) Overstatements() (lines []string) {
-	requirements := verdict.Decide(r.records(), r.claim(r.catalogue()), verdict.Policy{}, r.catalogue()).Requirements
+	records := r.records()
+	for i := range records {
+		for k, o := range records[i].Outcomes {
+			if r.Revision == 3 && len(r.Checks[i].Outcomes) == 0 && r.Checks[i].Gap(o.Requirement) != nil { // that revision stored "no case" as a gap
+				records[i].Outcomes[k].State = verdict.NoCase
+			}
+		}
+	}
+	requirements := verdict.Decide(records, r.claim(r.catalogue()), verdict.Policy{}, r.catalogue()).Requirements
 	// Until checks recorded outcomes, a requirement passed in full even if one of its checks was left out.
 	hasOutcomes := slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return len(c.Outcomes) > 0 })
 	objection := func(stored result.Verdict, includes func(*verdict.Requirement) bool) string {

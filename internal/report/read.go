@@ -94,6 +94,7 @@ func Decode(data []byte) (*Report, error) {
 	}
 	r.renameChecks()
 	r.resolveBlocked()
+	r.renameRow(earlierAffinityRow, affinityRow)
 	if problems := r.Problems(); len(problems) > 0 {
 		return nil, problems[0]
 	}

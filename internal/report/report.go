@@ -26,7 +26,7 @@ import (
 const SchemaVersion = 2
 
 // currentRevision is the Revision of a new report. A report with an earlier one is migrated when it is read.
-const currentRevision = 9
+const currentRevision = 10
 
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
@@ -140,7 +140,7 @@ type Counts struct {
 	NonConformant   int `json:"nonConformant"`
 	KnownDeviations int `json:"knownDeviations"`
 	// Blocked is 0, except in the stored form of earlier revisions.
-	Blocked int `json:"blocked"`
+	Blocked int `json:"blocked,omitempty"`
 	Unknown int `json:"unknown"`
 	// NotJudged is what binds the candidate and the run could not decide, or left out.
 	NotJudged     int `json:"notJudged"`

@@ -68,6 +68,7 @@ func (r *Report) Resume(run *Run) (kept []result.Result, err error) {
 	then, now := *r.Selection, *run.Selection
 	then.Arguments, now.Arguments, then.JUnitProperties, now.JUnitProperties = nil, nil, nil, nil
 	then.RerunFlags, now.RerunFlags = nil, nil
+	then.BaselineWithout = now.BaselineWithout
 	then.ExpectationsDigest, now.ExpectationsDigest, then.BaselineSeed, now.BaselineSeed = "", "", 0, 0 // the expectations may change, because verdicts are recomputed
 	was, is := &r.Candidate, &run.Candidate
 	for _, same := range []struct {

@@ -28,11 +28,12 @@ type retester struct {
 	resultsByCheck map[string][]*CheckVerdict
 	// missingChecks returns the checks that have no result although the implementation claims their requirements.
 	missingChecks func() []definition.Check
+	lacks         func() []string // caches Report.lacking
 }
 
 func (r *Report) newRetester() *retester {
 	m := &retester{
-		Report: r, failures: r.failures(), missingChecks: sync.OnceValue(r.checksWithoutResult),
+		Report: r, failures: r.failures(), missingChecks: sync.OnceValue(r.checksWithoutResult), lacks: sync.OnceValue(r.lacking),
 		passedOnCIDRs: map[spec.ID][]string{}, unfinishedChecks: map[spec.ID][]string{}, resultsByCheck: map[string][]*CheckVerdict{},
 	}
 	for _, f := range m.failures {

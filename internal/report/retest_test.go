@@ -116,9 +116,9 @@ func TestAnEntryIsUnusedOnlyWithTheSamplesOfItsBaseline(t *testing.T) {
 		"the bug in another case":  {"{seed: 1}", Selection{}, []result.Result{generatedCheckResult(localDropsID, remoteAnswerOverTCP)}, false},
 		"another bug":              {"{seed: 1}", Selection{}, []result.Result{generatedCheckResult(localDropsID, silent)}, true},
 	} {
-		file := remoteAnswerYAML + "run: " + c.run + "\n"
+		file := remoteAnswerYAML + "run: " + c.run + "\nwithout: [" + strings.Join(reportOf(passed).lacking(), ", ") + "]\n"
 		run := Run{Seed: 1, Selection: &c.selection, Expectations: parseUserExpectations(t, file)}
-		run.Selection.BaselineSeed = run.Expectations.Seed
+		run.Selection.BaselineSeed, run.Selection.BaselineWithout = run.Expectations.Seed, run.Expectations.Without
 		r := Build(run, append(c.other, passed))
 		_, notes := mustUpdateBaseline(t, r, file)
 		if len(r.UnusedExpectations) > 0 != c.unused || strings.Contains(fmt.Sprint(r.ExpectationNotes), "removes it") != c.unused ||

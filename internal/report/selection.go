@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/report/words"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/search"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -51,6 +52,8 @@ type Selection struct {
 	// ExpectationsDigest is a hash of the expectations file, and BaselineSeed is the seed that the file records, if any.
 	ExpectationsDigest string `json:"expectationsDigest,omitempty"`
 	BaselineSeed       int64  `json:"baselineSeed,omitempty"`
+	// BaselineWithout is Expectations.Without of that file.
+	BaselineWithout bug.Set `json:"baselineWithout,omitempty"`
 	// EveryLevel is set if a failure of any level fails the run, as it does with an expectations file.
 	EveryLevel bool `json:"everyLevel,omitempty"`
 	// RunListed is set if the checks that the file lists were run instead of skipped.

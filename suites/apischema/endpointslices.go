@@ -97,7 +97,12 @@ var sliceValidationRules = []struct {
 
 var _ = ginkgo.Describe("an EndpointSlice", func() {
 	for _, rule := range sliceValidationRules {
-		check.It(rule.requirement, rule.title, func(ctx context.Context, cp *check.ControlPlane) {
+		var hazard check.Option = func(d *check.Declaration) {
+			if rule.requirement == spec.APISliceEndpoints {
+				d.Hazard = "it stores an EndpointSlice of the maximum size"
+			}
+		}
+		check.It(rule.requirement, rule.title, hazard, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, c := range rule.cases {
 				want := check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid)
 				if c.wantAccepted {

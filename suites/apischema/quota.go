@@ -110,6 +110,7 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 		{corev1.ResourceServicesLoadBalancers, corev1.ServiceTypeLoadBalancer, []string{spec.FeatureLoadBalancer}},
 	} {
 		check.It(spec.APIQuota, fmt.Sprintf("admits one Service of type %s and no second with a quota of one on %s", c.serviceType, c.resource), check.Claiming(append(c.features, spec.FeatureDryRun)...),
+			writesQuota,
 			func(ctx context.Context, cp *check.ControlPlane) {
 				q, second := newQuotaNamespace(ctx, cp, c.resource, serviceWithTypeAndNodePorts(c.serviceType, 0)), serviceWithTypeAndNodePorts(c.serviceType, 0)
 				second.Name = "second"
@@ -127,6 +128,7 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 	}
 
 	check.It(spec.APIQuota, "rejects a Service with two node ports under a quota of one, and leaves both ports free", check.Claiming(spec.FeatureNodePort, spec.FeatureDryRun),
+		writesQuota,
 		func(ctx context.Context, cp *check.ControlPlane) {
 			q, svc := newQuotaNamespace(ctx, cp, corev1.ResourceServicesNodePorts, serviceWithTypeAndNodePorts(corev1.ServiceTypeNodePort, 0)), serviceWithTypeAndNodePorts(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
 			q.expectAdmission(ctx, "a dry run with two node ports", false, q.createServiceFunc(ctx, serviceWithTypeAndNodePorts(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
@@ -141,3 +143,5 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 			}
 		})
 })
+
+var writesQuota check.Option = func(d *check.Declaration) { d.Hazard = "it writes a ResourceQuota" }

@@ -17,8 +17,6 @@ import (
 // Behavior is a named group of requirements, such as those on session affinity, for which the summary of a run shows a single result.
 type Behavior struct {
 	Name string `json:"name"`
-	// Label is how summaries name the behavior, with hyphens for spaces, if that differs from Name.
-	Label string `json:"label,omitempty"`
 	// DefinedBy lists the requirements that must all have a conclusive result for the behavior to pass.
 	DefinedBy []spec.ID `json:"definedBy"`
 	// Requirements are globs for further requirements that count toward the behavior.
@@ -67,7 +65,7 @@ var embeddedBehaviors = sync.OnceValue(func() (all []Behavior) {
 func Named(name string) *Behavior {
 	name = strings.ReplaceAll(name, " ", "-")
 	for i, b := range All() {
-		if name == b.Name || name != "" && name == b.Label {
+		if name == b.Name {
 			return &All()[i]
 		}
 	}

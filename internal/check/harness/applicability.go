@@ -34,8 +34,8 @@ func (s *Setup) Inapplicable(what *candidate.Description, d *Declaration) (_ ver
 func (s *Setup) CanTest(ids ...spec.ID) bool {
 	what := s.Candidate.Describe()
 	proxy := what
-	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // kube-proxy may be older than the API server
-		proxy.Version = what.DataPlane.Version
+	if what.Has(spec.KubeProxy) { // kube-proxy may be older than the API server
+		proxy.Version = what.KubeProxyVersion()
 	}
 	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
 		r := spec.Default().Get(id)

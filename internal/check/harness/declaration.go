@@ -49,7 +49,9 @@ type Declaration struct {
 	NodePorts     string            `json:"-"`
 	Timeline      bool              `json:"-"`
 	Disruptive    string            `json:"-"`
-	LoadBalancers int               `json:"-"`
+	// Hazard says why a cluster in use blocks one of its requests. Only a forecast needs to know that beforehand.
+	Hazard        string `json:"-"`
+	LoadBalancers int    `json:"-"`
 }
 
 // CanFail returns the requirements that the check tests, and those of MayFail.

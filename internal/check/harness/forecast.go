@@ -39,8 +39,8 @@ func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) res
 	o, _ := s.MissingCapabilityOutcome(what, d)
 	switch provider := what.Declarations[spec.LoadBalancers]; {
 	case o.State != verdict.Held:
-	case d.Disruptive != "" && InUse(what):
-		return BlockedAsUnsafeOutcome(d.Disruptive)
+	case d.Disruptive+d.Hazard != "" && InUse(what):
+		return BlockedAsUnsafeOutcome(d.Disruptive + d.Hazard)
 	case d.LoadBalancers == 0 || provider == "none":
 	case what.Careful:
 		return BlockedAsUnsafeOutcome(hazard.LoadBalancer)

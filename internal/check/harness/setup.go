@@ -54,8 +54,8 @@ type Setup struct {
 	Priorities map[string]int
 	// KnownBugs are the known deviations that are in force.
 	KnownBugs []bug.Known
-	// Failed returns the requirements that the run has failed so far, without an excuse. A further failure of one gets less
-	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.
+	// Failed returns the requirements that the run has failed so far, without an excuse. A further failure of one is not
+	// shrunk. Nil gives every failure the same. Checks call it from any goroutine.
 	Failed func() []spec.ID
 	// Share adds to what the checks of the run have found out, and returns it all. Nil shares nothing. Its Go type is not a stable API.
 	Share func(add Lessons) Lessons
@@ -90,7 +90,7 @@ type Setup struct {
 
 // Memory is what the checks of one run and one worker process tell later ones.
 type Memory struct {
-	// UnservedPaths has the optional traffic paths that the implementation does not serve, as keys.
+	// UnservedPaths says whether the host network reaches no Service, once a check has found out.
 	UnservedPaths sync.Map
 	// Violations has the violations of API invariants that have been reported.
 	Violations sync.Map
@@ -102,8 +102,6 @@ type Memory struct {
 type Lessons struct {
 	// Triggers are the smallest settings known to cause each failure.
 	Triggers []verdict.Trigger
-	// UnservedPaths are keys of Memory.UnservedPaths.
-	UnservedPaths []string
 }
 
 // Learned returns the memory of the active run.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
@@ -10,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/result"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // noteDisturbance invalidates the result of a check that an outside event disturbed, whether it passed or not. Failures that
@@ -59,13 +61,16 @@ func (r *running) keep() bool {
 
 // CallOnFailure calls Setup.OnFailure, once for each check, and records what it returns.
 func CallOnFailure(ctx context.Context) {
-	if harness.Active.OnFailure == nil || harness.Ended() {
-		return
-	}
-	current.onFailure.Do(func() {
+	if harness.Active.OnFailure != nil && !harness.Ended() && !current.calledOnFailure.Swap(true) {
 		w := current.session.Workspace
 		Record("on failure", "%s", harness.Active.OnFailure(ctx, current.result.Check, w.Namespace(), w.Lease.Access()))
-	})
+	}
+}
+
+// AwaitsOnFailure reports whether Setup.OnFailure has yet to be called for the check, and f is a reason to call it.
+func AwaitsOnFailure(f Finding) bool {
+	isNew := func(c verdict.Case) bool { return !KnownBug(f.Requirement, c.Facts) }
+	return harness.Active.OnFailure != nil && !current.calledOnFailure.Load() && slices.ContainsFunc(f.Observations, isNew)
 }
 
 // noteFailure runs before the cleanup. It passes over a check that is inconclusive, or has only a known deviation.

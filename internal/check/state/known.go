@@ -20,7 +20,7 @@ func KnownBug(id spec.ID, f bug.Facts) bool {
 	})
 }
 
-// DescribedBug is like KnownBug, but ignores an entry that lists the running check. Such an entry accepts any failure, so it
+// DescribedBug is like KnownBug, but ignores an entry that lists the running check. Such an entry has no conditions, so it
 // does not say what the bug is, and the check must find that out as it would without the entry.
 func DescribedBug(id spec.ID, f bug.Facts) bool {
 	return isDescribed(func(k *bug.Known, check string) bool {
@@ -43,16 +43,19 @@ func isDescribed(by func(k *bug.Known, check string) bool) bool {
 func OnlyKnownFailures(cases ...verdict.Case) bool {
 	o := result.Outcome{Observations: cases}
 	current.addCheckFacts(&o)
-	return !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool { return !KnownBug(current.declared.Requirements[0], f) })
+	var broken []spec.ID
+	note(func(r *running) { broken, _ = r.brokenBy(cases) })
+	return !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
+		return slices.ContainsFunc(broken, func(id spec.ID) bool { return !KnownBug(id, f) })
+	})
 }
 
-// AlreadyFailed returns the requirements that need no full wait any more: those that other checks of the run have failed so far, apart
-// from known deviations, and the given ones, which the running check has failed.
-func AlreadyFailed(inThisCheck ...spec.ID) []spec.ID {
+// AlreadyFailed returns the requirements that other checks of the run have failed so far, apart from known deviations.
+func AlreadyFailed() []spec.ID {
 	if harness.Active.Failed == nil {
 		return nil
 	}
-	return append(harness.Active.Failed(), inThisCheck...)
+	return harness.Active.Failed()
 }
 
 // Share adds to what the checks of the run have found out, and returns it all.

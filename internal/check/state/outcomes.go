@@ -25,56 +25,30 @@ import (
 
 const noAssertionReason = "the check made no assertion about it in this environment"
 
-// finalOutcome returns how the check ended. It is the default outcome for requirements that have no more specific result.
+// finalOutcome returns how the check ended, and drops the recorded failures that this leaves without evidence.
 func (r *running) finalOutcome(report *ginkgo.SpecReport) result.Outcome {
-	message := gomegatext.Plain(report.Failure.Message)
-	unknown := func(format string, args ...any) result.Outcome {
-		return result.Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
-	}
-	if r.shortage != "" { // however the check ended
+	if r.shortage != "" {
 		r.failures = slices.DeleteFunc(r.failures, func(f Finding) bool { return inDataPlane(f.Requirement) })
 	}
-	switch {
-	case r.confirmed && report.State == types.SpecStateFailed && r.shortage == "":
-	case r.disturbed != "":
+	e := ending{
+		state: report.State, message: gomegatext.Plain(report.Failure.Message), inCleanup: report.Failure.FailureNodeType != types.NodeTypeIt,
+		interrupted: interrupted(report.State), timedOut: errors.Is(context.Cause(r.ctx), errTimedOut), timeout: r.declared.Timeout,
+		withheld: r.withheld.Load(), onlyRecorded: r.finished && len(r.failures) > 0, afterWrongWrite: r.followsWrongWrite(r.broken...),
+		reason: r.reason, unknown: r.unknown, disturbed: r.disturbed, shortage: r.shortage, wrongWrite: r.wrongWrite, judgedBy: r.result.JudgedBy,
+		confirmed: r.confirmed, unjudged: r.unjudged, transient: r.transient, hadEnvironmentError: r.hadEnvironmentError,
+	}
+	if report.State == types.SpecStatePanicked {
+		e.panicked = panicOutcome(&report.Failure)
+	}
+	end := e.conclude()
+	if end.Reason == verdict.Disturbed {
 		r.dropUnconfirmed()
-		if message != "" {
-			message = fmt.Sprintf("; the check then saw: %.300s", strings.Join(strings.Fields(message), " "))
-		}
-		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
-	case r.withheld.Load() != nil:
-		return harness.BlockedAsUnsafeOutcome(*r.withheld.Load())
-	case report.State == types.SpecStatePassed:
-		return result.Outcome{State: verdict.Held}
-	case report.State == types.SpecStateSkipped && r.unjudged:
-		return result.Outcome{State: verdict.LeftOut, Reason: r.reason, Evidence: report.Failure.Message, TestedBy: r.result.JudgedBy}
-	case report.State == types.SpecStateSkipped:
-		return result.Outcome{State: verdict.Inapplicable, Reason: cmp.Or(r.reason, verdict.Unsupported), Evidence: report.Failure.Message}
-	case interrupted(report.State):
-		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: result.Interrupted}
-	case r.unknown != "" && r.reason == "" && !r.transient && !r.hadEnvironmentError:
-		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: cmp.Or(r.wrongWrite, r.unknown)}
-	case r.unknown != "":
-		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the timeout may have caused the error
-		return result.Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
-	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // a failure after the timeout does not count
-		r.transient = true
-		return unknown("timed out after %s", r.declared.Timeout)
-	case report.State == types.SpecStatePanicked:
-		return panicOutcome(&report.Failure)
-	case report.Failure.FailureNodeType != types.NodeTypeIt:
-		return unknown("cleaning up failed: %s", message)
-	case r.shortage != "":
-		r.transient = true
-		Record("not met", "%s", message)
-		return unknown("%s", r.shortage)
-	case r.finished && len(r.failures) > 0: // the check ran to its end; the failures recorded along the way get separate outcomes
-		return result.Outcome{State: verdict.Held}
 	}
-	if r.followsWrongWrite(r.broken...) {
-		return result.Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.wrongWrite}
+	if end.setAside != "" {
+		Record("not met", "%s", end.setAside)
 	}
-	return result.Outcome{State: verdict.Violated, Evidence: message}
+	r.transient = r.transient || end.retry
+	return end.Outcome
 }
 
 // record builds r.result from Ginkgo's report and from the passes and failures that the finished check recorded.

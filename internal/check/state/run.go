@@ -87,9 +87,6 @@ func skipUnlessTestable(what *candidate.Description, d *harness.Declaration) {
 		Skip(reason, text)
 	}
 	NeedClaimed(d.Claiming)
-	if reason := harness.Active.SkipReason(d); reason != "" {
-		LeaveOut(verdict.Listed, result.ByRunListed, "known to fail: %s", reason)
-	}
 	needed(what, d)
 	if d.Slow && !harness.Active.Slow {
 		LeaveOut(verdict.NeedsSlow, result.BySlow, "it takes minutes on a real server")
@@ -99,6 +96,10 @@ func skipUnlessTestable(what *candidate.Description, d *harness.Declaration) {
 	}
 	if d.Disruptive != "" && harness.InUse(what) {
 		LeaveOut("", harness.ByDisposable, "%s", harness.WithheldBecause(d.Disruptive))
+	}
+	// This comes last, because a skipped check stands in for a result, which it may do only if it could have run.
+	if reason := harness.Active.SkipReason(d); reason != "" {
+		LeaveOut(verdict.Listed, result.ByRunListed, "known to fail: %s", reason)
 	}
 }
 

@@ -43,17 +43,3 @@ func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
 		t.Errorf("verdict %s of a check that failed in time", r.Verdict)
 	}
 }
-
-func TestAnErrorAfterTheTimeoutIsRetried(t *testing.T) {
-	defer func() { current = nil }()
-	for cause, want := range map[error]bool{errTimedOut: true, harness.ErrRunEnded: false} {
-		ctx, end := context.WithCancelCause(t.Context())
-		end(cause)
-		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{hadEnvironmentError: true}}
-		current = r
-		r.finalOutcome(&ginkgo.SpecReport{State: types.SpecStateFailed})
-		if r.transient != want {
-			t.Errorf("after %q: retried is %t, want %t", cause, r.transient, want)
-		}
-	}
-}

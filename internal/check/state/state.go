@@ -33,8 +33,8 @@ type running struct {
 	session   *Session
 	declared  *harness.Declaration
 	// unmetUses are the features that the unmet cases of a demand use, one list for each kind of case.
-	unmetUses [][]string
-	onFailure sync.Once
+	unmetUses       [][]string
+	calledOnFailure atomic.Bool
 	// failedAt is when an assertion ended the check.
 	failedAt time.Time
 	// shortage says how short of memory or CPU the machine was during a traffic check or a wait that timed out; empty if it was not.

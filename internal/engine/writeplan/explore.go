@@ -54,7 +54,7 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 		h, withheld := &writeSequence{steps: steps}, e.withheldCount
 		t := e.runExperiment(ctx, h, false)
 		complete := len(h.steps) == len(steps) && e.withheldCount == withheld || len(t.newViolations)+len(t.repeatedViolations) > 0
-		e.confirm(ctx, t, e.report)
+		e.confirm(ctx, t, e.reporter(ctx))
 		return complete
 	}, func() {
 		h := &writeSequence{drawNextStep: e.drawStep}

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/check/invariant"
+	"github.com/service-conformance/conformance/internal/check/state"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
@@ -54,7 +55,7 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	default:
 		left := r.runBatch(ctx, b[:half])
 		if !r.runBatch(ctx, b[half:]) && !left {
-			r.confirm(ctx, t, r.report)
+			r.confirm(ctx, t, r.reporter(ctx))
 		}
 	}
 	return len(r.reportedKeys) > before
@@ -106,7 +107,7 @@ func (r *runner) shrinkWhile(ctx context.Context, t *experimentRun, mayTry func(
 				t.dropViolationsExplainedBy(failed)
 			}
 		}
-		r.confirm(ctx, t, r.report)
+		r.confirm(ctx, t, r.reporter(ctx))
 	}
 	t.dropReportedViolations()
 	if simplest == nil && len(t.repeatedViolations) > 0 {
@@ -195,5 +196,20 @@ func (r *runner) report(t *experimentRun, v invariant.Violation) {
 		r.cp.Invariants().Report(v)
 	} else if f, ok := r.cp.Invariants().FindingOf(v); ok {
 		r.search.Report(f, t.experiment.(*writeSequence).steps)
+	}
+}
+
+// reporter returns a function like report, for an experiment whose Services are gone. It repeats the experiment for the command of --on-failure.
+func (r *runner) reporter(ctx context.Context) func(*experimentRun, invariant.Violation) {
+	return func(failed *experimentRun, v invariant.Violation) {
+		r.report(failed, v)
+		if f, ok := r.cp.Invariants().FindingOf(v); ok && state.AwaitsOnFailure(f) {
+			t := &experimentRun{runner: r, experiment: failed.experiment, keysNeedingRepeat: map[string]bool{}}
+			r.cp.Invariants().Trial(func() {
+				t.experiment.run(ctx, t)
+				state.CallOnFailure(ctx)
+				t.cleanUp(ctx)
+			})
+		}
 	}
 }

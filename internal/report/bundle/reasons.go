@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/contract"
 	"github.com/service-conformance/conformance/internal/model/bands"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
@@ -67,6 +68,9 @@ const lastCatalogueProbingSourceRanges = 32
 func (a *resultVerifier) mayBeUnserved(feature string) bool {
 	if feature == string(spec.HostAccess) {
 		return a.Candidate.Declarations[spec.HostAccess] == ""
+	}
+	if slices.ContainsFunc(contract.OptionalPaths(), func(p contract.OptionalPath) bool { return p.String() == feature }) {
+		return !a.Candidate.Has(spec.KubeProxy)
 	}
 	version := catalogues.Version(a.Catalogue)
 	probed := slices.Contains(verdict.ProbedFeatures(), feature) ||

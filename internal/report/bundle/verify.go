@@ -240,8 +240,8 @@ func verifyClaim(files Files, r *report.Report, suite Suite) (findings []string)
 			addFinding("the report covers the profiles %v, but %s claims %v", profiles, ImplementationFile, claim.Profiles)
 		}
 	}
-	c := &r.Candidate
-	if p := claim.ControlPlane; p.Name != "" && (p.Name != c.Implementation || p.Version != "" && p.Version != c.Version) || claim.DataPlane.Name != "" && claim.DataPlane != c.DataPlane {
+	c, labeled := &r.Candidate, r.Candidate
+	if labeled.Label(claim.ControlPlane, claim.DataPlane) != nil || !reflect.DeepEqual(*c, labeled) {
 		addFinding("the control plane or data plane differs between the report and %s", ImplementationFile)
 	}
 	if claim.LoadBalancer.Class != c.LoadBalancer.Class || !maps.Equal(claim.LoadBalancer.Annotations, c.LoadBalancer.Annotations) ||

@@ -80,6 +80,9 @@ var (
 	}
 )
 
+// Clients returns the kinds of client.
+func Clients() []string { return slices.Clone(validClients) }
+
 // Evident returns the requirement that a failed traffic case clearly violates, based only on the case's facts. It returns "" if there is none.
 func (f Facts) Evident() spec.ID {
 	internal, drops := f.To == "clusterIP", f.When.Get("localEndpoints") == "none"

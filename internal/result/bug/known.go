@@ -1,6 +1,7 @@
 package bug
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -24,7 +25,7 @@ type Known struct {
 	AlsoChecks []string `json:"alsoChecks,omitempty"`
 	// Own marks an entry from the user's expectations file.
 	Own bool `json:"own,omitempty"`
-	// Checks, if set, are the IDs of the checks in which it accepts any failure. It accepts none in other checks.
+	// Checks, if set, are the IDs of the checks in which it accepts any failure of its requirements. It accepts none in other checks.
 	Checks Set `json:"checks,omitempty"`
 	// SkipReason is set if the run skips those checks.
 	SkipReason string `json:"skipReason,omitempty"`
@@ -38,8 +39,16 @@ type Case struct {
 	Tests []spec.ID
 	// Requirement is the one that the case is reported under.
 	Requirement spec.ID
-	// SetUp is set if the check failed before the change that it tests, and Incidental if it blames a requirement that it was not testing.
-	SetUp, Incidental bool
+	// SetUp is set if the check failed before the change that it tests.
+	SetUp bool
+}
+
+// Broken returns the requirement that the case broke when it was observed. The one that it is reported under can depend on how far it was shrunk.
+func (c *Case) Broken() spec.ID {
+	if c.SetUp {
+		return c.Requirement
+	}
+	return cmp.Or(c.Breaks, c.Requirement)
 }
 
 // Trigger returns a pattern for the case without what is an accident of its check: the client, the address and the settings that add addresses.
@@ -50,26 +59,20 @@ func (c *Case) Trigger() Pattern {
 // Accepts reports whether the known deviation accepts a failed case. It is the only matcher: verdicts, baselines, comparisons of reports and the
 // shortened waits of running checks all use it.
 func (k *Known) Accepts(c *Case) bool {
-	if k.Checks != "" { // a search replaces the listed checks, and meets their bug in its own cases
-		return k.Lists(c.Check) && !c.Invariant || IsSearch(c.Check) && k.isBrokenBy(c)
-	}
-	if !k.Matches(c.Facts) || !k.AppliesTo(c.Check) {
+	if !k.AppliesTo(c.Check) || !k.Matches(c.Facts) {
 		return false
 	}
-	tested := slices.ContainsFunc(c.Tests, k.Names)
-	if k.Own && k.Typed() { // it follows its bug to other requirements
-		return k.Covers(c.Requirement, c.Facts) || tested && (c.SetUp || c.Incidental) && k.Reaches(c.Requirement)
+	inOwnSetUp := c.SetUp && slices.ContainsFunc(c.Tests, k.Names)
+	switch broken := c.Broken(); {
+	case !k.Own: // a built-in entry is stricter, because a failure that it accepts still allows certification
+		return k.Names(c.Requirement) || inOwnSetUp && (!k.Typed() || k.When != "")
+	case k.Checks != "":
+		return k.Names(broken) && !c.Invariant
+	case k.Typed():
+		return k.Covers(broken, c.Facts) || inOwnSetUp && k.Reaches(broken)
+	default:
+		return k.Names(broken) || (k.Names(c.Breaks) || inOwnSetUp) && k.Reaches(broken)
 	}
-	if k.Own && k.isBrokenBy(c) {
-		return true
-	}
-	// A built-in entry is stricter, because a failure that it accepts still allows certification.
-	return k.Names(c.Requirement) || tested && c.SetUp && (!k.Typed() || k.When != "") && (!k.Own || k.Reaches(c.Requirement))
-}
-
-// isBrokenBy reports whether c breaks the deviation's requirement. The one that a case is reported under can depend on how far it was shrunk.
-func (k *Known) isBrokenBy(c *Case) bool {
-	return k.Names(c.Requirement) || k.Names(c.Breaks) && k.Reaches(c.Requirement)
 }
 
 // Lists reports whether the check with this name is among Checks.
@@ -78,7 +81,7 @@ func (k *Known) Lists(check string) bool { return k.Checks != "" && k.Checks.Has
 // AppliesTo reports whether the deviation can accept a failure of the check with this name.
 func (k *Known) AppliesTo(check string) bool {
 	if k.Checks != "" {
-		return k.Lists(check) || IsSearch(check)
+		return k.Lists(check)
 	}
 	return k.Check == "" || glob.Compile(k.Check)(check) || slices.Contains(k.AlsoChecks, check)
 }

@@ -29,8 +29,8 @@ type Bug struct {
 	Pattern
 }
 
-// Typed reports whether any field of the pattern is set.
-func (p Pattern) Typed() bool { return p != Pattern{} }
+// Typed reports whether the pattern has any condition.
+func (p Pattern) Typed() bool { return p != Pattern{Also: p.Also} }
 
 // Matches reports whether a case fits the pattern, whatever its requirement.
 func (p Pattern) Matches(f Facts) bool {

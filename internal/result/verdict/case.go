@@ -28,7 +28,7 @@ type Case struct {
 	Similar []bug.Facts `json:"similar,omitempty"`
 	// Breaks lists every requirement that the case breaks. It is set only by the model-based check of API writes.
 	Breaks []spec.ID `json:"breaks,omitempty"`
-	// Shrunk marks a case that the check derived from one of Similar, to show it more clearly.
+	// Shrunk marks a case that the check derived from one of Similar, to show it more clearly. In a search, it marks a minimal case.
 	Shrunk bool `json:"shrunk,omitempty"`
 	// Formerly is only in stored reports.
 	Formerly []spec.ID `json:"formerly,omitempty"`

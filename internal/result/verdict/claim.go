@@ -41,7 +41,8 @@ func (c *Claim) ListsFeature(feature string) bool {
 
 // Allows reports whether checks may write Services that use a feature.
 func (c *Claim) Allows(feature string, catalogue *spec.Catalogue) bool {
-	if c.ListsFeature(feature) {
+	needed := slices.ContainsFunc(c.Profiles, func(p spec.Profile) bool { return spec.DependsOn(string(p), feature) })
+	if c.ListsFeature(feature) || needed && !c.excludesFeature(feature) {
 		return true
 	}
 	for i := range catalogue.Requirements {

@@ -81,6 +81,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			d := v.Outcomes[i][k]
 			r := add(o.Requirement, d.Verdict)
 			r.Checks++
+			r.needsUnclaimed = r.needsUnclaimed || o.Reason == UsesUnclaimed && claim.Includes(r.Requirement)
 			if d.Verdict == NotTested {
 				r.LeftOut++
 				r.skipped = r.skipped || o.Reason == Listed
@@ -107,6 +108,9 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		r := byID[id]
+		if claim.OnlyFeatures && r.Verdict == NotApplicable && r.needsUnclaimed {
+			r.Verdict, r.Incomplete = NotTested, true
+		}
 		r.Incomplete = r.Incomplete || r.hasWeakEvidence && !r.hasFullEvidence
 		if slices.Contains(claim.KnownBroken, id) && r.Verdict != NotApplicable {
 			r.excusedByUsersExpectations, r.skipped, r.Incomplete = true, true, true
@@ -193,7 +197,7 @@ func (v *Verdicts) decideRun(records []Record, claim *Claim, policy *Policy) (Ve
 		return UnexpectedPass, nil
 	case claim.Unfinished:
 		return Unknown, nil
-	case all == AsExpected && !slices.ContainsFunc(v.Requirements, tested): // every check was skipped
+	case all == AsExpected && !claim.Shard && !slices.ContainsFunc(v.Requirements, tested): // every check was skipped
 		return NotTested, nil
 	case all.ExitCode() != 0:
 		return all, nil

@@ -79,7 +79,7 @@ func (o *Outcome) FailedCases(check string, tests []spec.ID) (all []bug.Case) {
 		}
 	}
 	for _, f := range tried.Facts(false) {
-		all = append(all, bug.Case{Facts: f, Check: check, Tests: tests, Requirement: o.Requirement, SetUp: o.SetUp, Incidental: o.Incidental})
+		all = append(all, bug.Case{Facts: f, Check: check, Tests: tests, Requirement: o.Requirement, SetUp: o.SetUp})
 	}
 	return all
 }
@@ -125,6 +125,10 @@ type Claim struct {
 	Missing []spec.ID
 	// Partial says that only some checks were selected, and Unfinished that the run was interrupted or lost a component.
 	Partial, Unfinished bool
+	// OnlyFeatures says that profiles are claimed without core. A requirement whose checks all need more than that is then not tested.
+	OnlyFeatures bool
+	// Shard says that other shards have the rest of the checks.
+	Shard bool
 	// UnexpectedPass says that a known deviation from the user's expectations file did not occur.
 	UnexpectedPass bool
 	// KnownBroken has the requirements of that file's entries whose checks the run skipped.

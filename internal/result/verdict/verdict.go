@@ -75,7 +75,7 @@ type Requirement struct {
 	// Checks is the number of check results for the requirement, and LeftOut is how many of them did not test it.
 	Checks, LeftOut int
 
-	hasFullEvidence, hasWeakEvidence, excusedByUsersExpectations, crashed, skipped bool
+	hasFullEvidence, hasWeakEvidence, excusedByUsersExpectations, crashed, skipped, needsUnclaimed bool
 }
 
 func (r *Requirement) decided() bool {

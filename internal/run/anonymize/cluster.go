@@ -95,6 +95,9 @@ func (b *Bundle) addKubeconfig(ctx context.Context, source kubeconfig.Source) (*
 	paths := []string{config.CAFile, config.CertFile, config.KeyFile, config.BearerTokenFile}
 	if config.ExecProvider != nil {
 		paths = append(paths, config.ExecProvider.Command)
+		for text := range strings.Lines(config.ExecProvider.Command + "\n" + config.ExecProvider.InstallHint) {
+			b.values.Add(strings.TrimSpace(text), "PLUGIN")
+		}
 	}
 	for _, path := range paths {
 		b.directories = append(b.directories, filepath.Dir(path))

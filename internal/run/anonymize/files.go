@@ -16,8 +16,13 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// PrivateDir returns the directory beside a bundle for what must not be published, such as the logs of other programs.
-func PrivateDir(bundleDir string) string { return filepath.Clean(bundleDir) + "-logs" }
+// PrivateDir returns the directory beside a report or bundle for what must not be published, such as the output of the user's commands.
+func PrivateDir(dir string) string {
+	if dir = filepath.Clean(dir); dir == "." || filepath.Base(dir) == ".." {
+		dir, _ = filepath.Abs(dir) // the run has already used the working directory
+	}
+	return dir + "-logs"
+}
 
 var jsonFormat = report.Format{File: report.JSONFile, Render: func(r *report.Report) ([]byte, error) {
 	data, err := json.MarshalIndent(r, "", "  ")

@@ -18,7 +18,7 @@ func Command(o Options, create, teardown string, serviceCIDRs []string, discover
 	if err != nil {
 		return nil, err
 	}
-	r.discoverCIDR = discoverCIDR
+	r.discoverCIDR, r.runsCommands = discoverCIDR, true
 	if !o.Keep {
 		r.Leaves = "a cluster: `conformance cleanup` calls its teardown command"
 	}

@@ -34,6 +34,7 @@ func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Mach
 			r.Close()
 			return nil, &BrokenError{err}
 		}
+		r.runsCommands = r.runsCommands || u.Options().SetUp != ""
 	}
 	r.onKind, r.machine, r.multiCIDR = true, m, matrix
 	r.create = func(ctx context.Context, i int) (*readyCluster, error) {

@@ -96,6 +96,7 @@ type Run struct {
 	id                  string   // random part of the cluster names
 	cidrs               []string // Service CIDRs, one entry for each cluster
 	discoverCIDR        bool     // the run has one cluster, whose Service CIDR must be discovered
+	runsCommands        bool     // the logs have the output of commands of the user, which can reveal anything
 	tempDir             *scratch.Folder
 	machine             schedule.Machine
 	units               []schedule.Unit
@@ -315,7 +316,7 @@ func (r *Run) clusterName(i int) string { return fmt.Sprintf("conformance-%s-%d"
 func (r *Run) clusterReportDir(i int) string { return filepath.Join(r.ReportDir, r.clusterName(i)) }
 
 func (r *Run) logsDir(i int) string {
-	if r.Bundle != nil {
+	if r.Bundle != nil || r.runsCommands {
 		return filepath.Join(anonymize.PrivateDir(r.ReportDir), r.clusterName(i))
 	}
 	return filepath.Join(r.ReportDir, "logs", r.clusterName(i))

@@ -15,13 +15,12 @@ import (
 // assumes the distribution profile.
 func (p *Plan) Gaps(c candidate.Candidate) (gaps []string) {
 	claim := runner.Selection{Profiles: p.Profiles, Features: p.Features, ClaimedSuites: p.ClaimedSuites, ServiceCIDRs: p.ServiceCIDRs}
-	if p.Declare != nil {
-		c = p.Declare(c)
-	} else if len(p.Profiles)+len(p.Features) == 0 {
+	what, _ := p.Describe(c) // the probe reports the error
+	if p.Declare == nil && len(p.Profiles)+len(p.Features) == 0 {
 		claim.Profiles = []spec.Profile{spec.ProfileDistribution}
 	}
 	byRemedy := map[string][]report.Unjudged{}
-	for _, u := range untestedMusts(bestCaseReport(new(c.Describe()), claim)) {
+	for _, u := range untestedMusts(bestCaseReport(&what, claim)) {
 		byRemedy[u.By] = append(byRemedy[u.By], u)
 	}
 	for _, remedy := range slices.Sorted(maps.Keys(byRemedy)) {

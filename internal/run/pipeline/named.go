@@ -37,7 +37,9 @@ func (p *Plan) whyNoCheckRuns(s runner.Selection, running []harness.Declaration)
 	}
 	checks := s.Plan().Selected()
 	if s.Explore, s.Replay = p.Explore, p.Replay; p.Searches() {
-		if checks = s.Plan().Selected(); len(checks) == 0 {
+		if checks = s.Plan().Selected(); len(checks) == 0 && p.Explore == 0 {
+			return errors.New("has no finding among those of --replay; remove it")
+		} else if len(checks) == 0 {
 			return errors.New("has no search; --explore covers the suites allocation and proxy, " +
 				"and the behaviors conflicts, field-rules, session-affinity and traffic-policies")
 		}

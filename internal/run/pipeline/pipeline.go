@@ -45,7 +45,7 @@ type Config struct {
 
 	// Submitter comes from the implementation file. Declare applies that file's declared behaviors to the implementation under test. Both may be nil.
 	Submitter *report.Submitter
-	Declare   func(candidate.Candidate) candidate.Candidate
+	Declare   func(*candidate.Description) error
 	// ReplayPaths are the files and directories that Selection.Replay was read from.
 	ReplayPaths []string
 	// Earlier is the report of a run that this one continues, or nil.

@@ -114,7 +114,8 @@ func (p *Plan) newRun() report.Run {
 		s.Replay, s.ReportDir = p.ReplayPaths, p.ReportDir
 		s.Findings, _ = p.findingsToReplay()
 	}
-	s.ExpectationsDigest, s.BaselineSeed, s.EveryLevel, s.RunListed = p.expectationsDigest, p.expectations.Seed, p.hasExpectationsFile(), p.RunListed
+	s.ExpectationsDigest, s.EveryLevel, s.RunListed = p.expectationsDigest, p.hasExpectationsFile(), p.RunListed
+	s.BaselineSeed, s.BaselineWithout = p.expectations.Seed, p.expectations.Without
 	if p.RerunOf != nil {
 		s.RerunOf = p.RerunOf.Started
 	}

@@ -12,10 +12,8 @@ import (
 
 // Preview returns text that gives the expected duration of the run on c, and lists its disruptive effects on the cluster.
 func (p *Plan) Preview(c candidate.Candidate) string {
-	if p.Declare != nil {
-		c = p.Declare(c)
-	}
-	run := &report.Run{Candidate: c.Describe()}
+	run := &report.Run{}
+	run.Candidate, _ = p.Describe(c) // the probe reports the error
 	what, o := &run.Candidate, newRunSchedule(p.Selection, run)
 	var effects []string
 	loadBalancers, expected := 0, o.timeLeft()

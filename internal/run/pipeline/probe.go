@@ -18,14 +18,22 @@ import (
 	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
+// Describe returns the description of c with what the implementation file adds.
+func (p *Plan) Describe(c candidate.Candidate) (what candidate.Description, err error) {
+	if what = c.Describe(); p.Declare != nil {
+		err = p.Declare(&what)
+	}
+	return what, err
+}
+
 // probe inspects the implementation before the checks start, and stores its description and expected failures in run. A failed probe is only a
 // warning, because the checks that depend on it will run into the same problem.
 func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error) {
-	c := t.Candidate
-	if p.Declare != nil {
-		c = p.Declare(c)
+	what, err := p.Describe(t.Candidate)
+	if err != nil {
+		return err
 	}
-	what := c.Describe()
+	c := runner.Described{Candidate: t.Candidate, Description: what}
 	if warning := kubeversion.Warning(what.Version); warning != "" {
 		fmt.Fprintln(p.Out, "warning:", warning)
 	}

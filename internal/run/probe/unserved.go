@@ -26,7 +26,8 @@ import (
 )
 
 // Unserved returns the given features that the API server accepts but the proxy ignores entirely. A feature counts as
-// ignored if it has no effect for any client, on a minimal Service whose cluster IP works. The list may include spec.HostAccess.
+// ignored if it has no effect for any client, on a minimal Service whose cluster IP works. The list may include spec.HostAccess,
+// and the names of contract.OptionalPaths.
 func Unserved(ctx context.Context, c candidate.Candidate, features []string) (unserved []string, err error) {
 	what := c.Describe()
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
@@ -40,32 +41,25 @@ func Unserved(ctx context.Context, c candidate.Candidate, features []string) (un
 			return err
 		}
 		if slices.Contains(features, string(spec.HostAccess)) {
-			served, err := p.servesHostNetwork(ctx)
-			if err != nil {
+			if err := p.tryHostNetwork(ctx); err != nil {
 				return fmt.Errorf("%s: %w", spec.HostAccess, err)
-			}
-			if !served {
-				unserved = append(unserved, string(spec.HostAccess))
 			}
 		}
 		for i, feature := range verdict.ProbedFeatures() { // try them one by one, so that a bug in a later feature cannot affect an earlier one
-			if !slices.Contains(features, feature) || i >= len(p.addresses) || feature == spec.FeatureSCTP && !what.Has(spec.SCTP) {
-				continue
-			}
-			served, err := p.hasEffect(ctx, feature, p.addresses[i])
-			if err != nil {
-				return fmt.Errorf("%s: %w", feature, err)
-			}
-			if !served {
-				unserved = append(unserved, feature)
+			paths := slices.DeleteFunc(contract.OptionalPaths(), func(o contract.OptionalPath) bool {
+				return o.Feature != feature || !slices.Contains(features, o.String())
+			})
+			wanted := slices.Contains(features, feature)
+			if (wanted || len(paths) > 0) && i < len(p.addresses) && (feature != spec.FeatureSCTP || what.Has(spec.SCTP)) {
+				if err := p.tryFeature(ctx, feature, wanted, paths, p.addresses[i]); err != nil {
+					return fmt.Errorf("%s: %w", feature, err)
+				}
 			}
 		}
+		unserved = p.unserved
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return unserved, nil
+	return unserved, err
 }
 
 // featureProbe tests which optional features the proxy implements. It creates one Service per feature, with backend and clients on one node.
@@ -76,6 +70,7 @@ type featureProbe struct {
 	backend     candidate.Pod
 	clients     []candidate.Client
 	addresses   []netip.Addr // unused IPs, to assign as external and load balancer IPs
+	unserved    []string
 }
 
 func (p *featureProbe) startBackendAndClients(ctx context.Context) error {
@@ -107,11 +102,11 @@ func featureProbeService(name string) *corev1.Service {
 	return svc
 }
 
-// servesHostNetwork reports whether the backend's node or another one reaches a cluster IP. A proxy that serves only one of them has a bug.
-func (p *featureProbe) servesHostNetwork(ctx context.Context) (bool, error) {
+// tryHostNetwork tests whether the backend's node or another one reaches a cluster IP. A proxy that serves only one of them has a bug.
+func (p *featureProbe) tryHostNetwork(ctx context.Context) error {
 	trial, err := p.createReachable(ctx, featureProbeService(string(spec.HostAccess)), netip.Addr{})
 	if err != nil {
-		return false, err
+		return err
 	}
 	var trials []candidate.Probe
 	nodes := p.plane.Nodes()
@@ -119,11 +114,23 @@ func (p *featureProbe) servesHostNetwork(ctx context.Context) (bool, error) {
 		trial.From = check.Host(node.Name)
 		trials = append(trials, trial)
 	}
-	return p.await(ctx, check.ConvergenceBound/4, trials...)
+	return p.noteIfUnanswered(ctx, string(spec.HostAccess), trials)
 }
 
-func (p *featureProbe) hasEffect(ctx context.Context, feature string, address netip.Addr) (bool, error) {
+func (p *featureProbe) noteIfUnanswered(ctx context.Context, name string, trials []candidate.Probe) error {
+	answered, err := p.await(ctx, check.ConvergenceBound/4, 1, trials...)
+	if len(answered) == 0 {
+		p.unserved = append(p.unserved, name)
+	}
+	return err
+}
+
+// tryFeature tests the given paths of a feature. If whole is set, it first tests whether the feature has any effect.
+func (p *featureProbe) tryFeature(ctx context.Context, feature string, whole bool, paths []contract.OptionalPath, address netip.Addr) error {
 	svc := featureProbeService(feature)
+	if slices.ContainsFunc(paths, func(o contract.OptionalPath) bool { return o.Protocol == "UDP" }) {
+		svc.Spec.Ports = append(svc.Spec.Ports, check.Port("udp", corev1.ProtocolUDP, featureProbePort, check.BackendPort))
+	}
 	switch feature {
 	case spec.FeatureExternalIPs:
 		svc.Spec.ExternalIPs = []string{address.String()}
@@ -134,7 +141,7 @@ func (p *featureProbe) hasEffect(ctx context.Context, feature string, address ne
 	}
 	control, err := p.createReachable(ctx, svc, address)
 	if err != nil {
-		return false, err
+		return err
 	}
 	trials := slices.Repeat([]candidate.Probe{control}, len(p.clients))
 	for i, from := range p.clients {
@@ -144,7 +151,22 @@ func (p *featureProbe) hasEffect(ctx context.Context, feature string, address ne
 	if feature == spec.FeatureSCTP {
 		trials = []candidate.Probe{control}
 	}
-	return p.await(ctx, check.ConvergenceBound/4, trials...)
+	if whole {
+		if err := p.noteIfUnanswered(ctx, feature, trials); err != nil || len(paths) == 0 || slices.Contains(p.unserved, feature) {
+			return err
+		}
+	}
+	trials = slices.Repeat(trials[:1], len(paths))
+	for i, o := range paths {
+		trials[i].From, trials[i].Protocol = p.clients[slices.Index([]string{"pod", "host"}, o.Client)], corev1.Protocol(o.Protocol)
+	}
+	answered, err := p.await(ctx, check.ConvergenceBound/10, len(trials), trials...) // the node has already programmed the Service
+	for i, o := range paths {
+		if !answered[i] {
+			p.unserved = append(p.unserved, o.String())
+		}
+	}
+	return err
 }
 
 // createReachable creates the Service, and returns the probe with which a pod has reached its cluster IP.
@@ -160,7 +182,7 @@ func (p *featureProbe) createReachable(ctx context.Context, svc *corev1.Service,
 		From: p.clients[0], To: netip.AddrPortFrom(clusterIP, featureProbePort), Protocol: corev1.ProtocolTCP,
 		Count: 1, Timeout: time.Second, Repeats: contract.UDPRetransmissions,
 	}
-	if works, err := p.await(ctx, check.ConvergenceBound, control); !works {
+	if answered, err := p.await(ctx, check.ConvergenceBound, 1, control); !answered[0] {
 		return control, cmp.Or(err, errors.New("the Service does not answer on its cluster IP"))
 	}
 	return control, nil
@@ -181,21 +203,23 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	return svc, err
 }
 
-// await reports whether the backend answers some probe within the time limit.
-func (p *featureProbe) await(ctx context.Context, limit time.Duration, probes ...candidate.Probe) (bool, error) {
-	var failure error
+// await sends the probes until the backend has answered enough of them, or the time is up. It returns the indexes of those.
+func (p *featureProbe) await(ctx context.Context, limit time.Duration, enough int, probes ...candidate.Probe) (answered map[int]bool, failure error) {
+	answered = map[int]bool{}
 	clock := &wait.Virtual{Advance: func(d time.Duration) { failure = errors.Join(failure, p.plane.Pass(ctx, d)) }} // counts only the pauses
 	w := wait.Wait{Limit: limit * time.Duration(max(1, p.description.Patience)), Interval: time.Second / 4}
-	result := w.Until(clock, func(bool) (met bool) {
+	w.Until(clock, func(bool) bool {
 		outcomes, err := p.plane.Send(ctx, probes)
 		failure = errors.Join(failure, err)
-		for _, o := range outcomes {
-			met = met || o[0].Pod == p.backend.PodName
+		for i, o := range outcomes {
+			if o[0].Pod == p.backend.PodName {
+				answered[i] = true
+			}
 			if o[0].Result == candidate.Broken {
 				failure = fmt.Errorf("send a probe: %s", o[0].Error)
 			}
 		}
-		return met || failure != nil
+		return len(answered) >= enough || failure != nil
 	})
-	return result.Met && failure == nil, failure
+	return answered, failure
 }

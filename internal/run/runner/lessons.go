@@ -20,8 +20,8 @@ type lessons struct {
 func (l *lessons) share(add harness.Lessons) harness.Lessons {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.all.Triggers, l.all.UnservedPaths = append(l.all.Triggers, add.Triggers...), append(l.all.UnservedPaths, add.UnservedPaths...)
-	return harness.Lessons{Triggers: slices.Clone(l.all.Triggers), UnservedPaths: slices.Clone(l.all.UnservedPaths)}
+	l.all.Triggers = append(l.all.Triggers, add.Triggers...)
+	return harness.Lessons{Triggers: slices.Clone(l.all.Triggers)}
 }
 
 // Share handles a worker's call to remote.Client.Share.

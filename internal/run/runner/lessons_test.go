@@ -23,8 +23,7 @@ func TestAWorkerSeesTheLessonsOfAnother(t *testing.T) {
 	}
 	defer server.Close()
 	want := harness.Lessons{
-		Triggers:      []verdict.Trigger{{Requirement: spec.ProxyEveryWay, Traits: []string{"port.number=443"}, Unanswered: true}},
-		UnservedPaths: []string{"pod to external IP"},
+		Triggers: []verdict.Trigger{{Requirement: spec.ProxyEveryWay, Traits: []string{"port.number=443"}, Unanswered: true}},
 	}
 	for _, add := range []harness.Lessons{want, {}} {
 		worker, err := remote.Dial(server.URL())

@@ -140,7 +140,7 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 func describeWrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {
-		own := filter(b.Failed, func(id spec.ID) bool { return sixbehaviors.Of(id) == b.Name })
+		own := filter(b.Failed, func(id spec.ID) bool { return sixbehaviors.Of(id) == b.Name && len(r.ByID()[id].BlockedBy) == 0 })
 		if breaks := slices.Contains(brokenBehaviors(f), b.Name); breaks && len(b.Failed) == 0 || !breaks && len(own) > 0 {
 			wrong = append(wrong, b.Name+" "+b.String())
 		}

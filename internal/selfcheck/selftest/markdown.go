@@ -1,7 +1,6 @@
 package selftest
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +25,7 @@ func Grid(table catches.Table) string {
 	}
 	fmt.Fprint(&w, "\n|---|", strings.Repeat("--:|", len(Setups())), "\n")
 	for _, b := range append(slices.Clone(sixbehaviors.All()), sixbehaviors.Behavior{Name: "all faults", Requirements: []string{"*"}}) {
-		fmt.Fprintf(&w, "| %s |", strings.ReplaceAll(cmp.Or(b.Label, b.Name), "-", " "))
+		fmt.Fprintf(&w, "| %s |", strings.ReplaceAll(b.Name, "-", " "))
 		for _, s := range Setups() {
 			all := filter(fault.All(), func(f *fault.Fault) bool { return s.shouldCatch(f) && slices.ContainsFunc(f.Breaks, b.Includes) })
 			caught := filter(all, func(f *fault.Fault) bool { return table[catches.Key{Fault: f.Name, Setup: s.Name}].Check != "" })

@@ -49,6 +49,8 @@ type Options struct {
 	SetupErrors map[spec.Capability]string
 	// Digests identify the binaries that the cluster runs (candidate.Description.Digests).
 	Digests map[string][]string
+	// ProxyVersion is what the running kube-proxy reports, if that is known. Otherwise its image tag counts.
+	ProxyVersion string
 	// ServiceCIDRs are the cluster's ranges, for clusters that do not tell.
 	ServiceCIDRs []netip.Prefix
 	// NodePorts is the node port range, for clusters that do not report it.
@@ -330,13 +332,14 @@ func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, err
 		c.otherProxy = "its configuration cannot be read"
 		return nil, err
 	}
-	name := configuration.ModeOf(kubeProxyVersion(running))
+	version := cmp.Or(c.options.ProxyVersion, kubeProxyVersion(running))
+	name := configuration.ModeOf(version)
 	mode := kubeproxy.ModeCapability(name)
 	if mode == "" {
 		return nil, nil
 	}
 	c.description.ProxyMode = name
-	c.description.DataPlane = candidate.Implementation{Name: "kube-proxy", Version: kubeProxyVersion(running)}
+	c.description.DataPlane = candidate.Implementation{Name: "kube-proxy", Version: version}
 	c.description.Declarations = configuration.DeclarationsOf(name, c.description.DataPlane.Version)
 	c.description.Misconfigurations = configuration.Traffic.Misconfigurations(name, c.cidrs, c.nodes, c.selection.podCIDRs)
 	visible := []spec.Capability{spec.KubeProxy, mode}

@@ -1,6 +1,7 @@
 package kindcluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodebinaries"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster/nodeprocess"
+	"github.com/service-conformance/conformance/internal/util/kubeversion"
 )
 
 func (k *Kind) nodesForComponent(component string) ([]nodes.Node, error) {
@@ -120,4 +122,19 @@ func checkSameAPIServers(ctx context.Context, planes []nodes.Node) error {
 		}
 	}
 	return nil
+}
+
+// ProxyVersion returns the version that the running kube-proxy of a kind cluster reports, or "". Its image's tag is wrong if the binary was replaced.
+func ProxyVersion(ctx context.Context, cluster string) string {
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
+	defer cancel()
+	all, _ := NewKind(cluster, "").nodesForComponent(nodebinaries.APIServer) // an error leaves the version unknown
+	printed, _ := runOnNodes(ctx, all, func(int) string {
+		return nodeprocess.FindPID + `pid=$(find_pid ` + nodebinaries.Proxy + `)
+if test -n "$pid"; then /proc/$pid/exe --version; fi`
+	})
+	if version := strings.TrimPrefix(strings.TrimSpace(cmp.Or(printed...)), "Kubernetes "); kubeversion.IsRelease(version) {
+		return version
+	}
+	return ""
 }

@@ -47,3 +47,22 @@ func Unreadable(text string) bool {
 	_, err := leadingVersion(text)
 	return text != "" && err != nil
 }
+
+// firstReleaseMinor is the first minor release with stable dual-stack Services and EndpointSlices. A lower number is taken for a product's own.
+const firstReleaseMinor = 23
+
+// IsRelease reports whether text starts with a Kubernetes version, as opposed to a vendor's own number such as 4.19 or 1.2.0.
+func IsRelease(text string) bool {
+	v, err := leadingVersion(text)
+	return err == nil && v.Major == 1 && v.Minor >= firstReleaseMinor
+}
+
+// Contradicts reports whether a and b are different Kubernetes releases. One without a patch number stands for all patch releases.
+func Contradicts(a, b string) bool {
+	x, _ := leadingVersion(a)
+	y, _ := leadingVersion(b)
+	hasPatch := func(text string) bool {
+		return strings.Count(leadingVersionPattern.FindString(strings.TrimSpace(text)), ".") == 2
+	}
+	return IsRelease(a) && (x.Major != y.Major || x.Minor != y.Minor || hasPatch(a) && hasPatch(b) && x.Patch != y.Patch)
+}

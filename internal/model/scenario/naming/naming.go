@@ -71,8 +71,6 @@ type Failure struct {
 	Unanswered, Control bool
 	// Reached means that the probe failed because of its answers, and not because any were missing.
 	Reached bool
-	// Evident is the requirement that those answers violate whatever the scenario's steps were, if there is one.
-	Evident spec.ID
 	// Repeats, if set, is the requirement of an earlier failure that this one repeats, for example because this scenario passes without the settings that caused it.
 	Repeats spec.ID
 }

@@ -29,7 +29,7 @@ func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 				unclaimed := spec.Default().Get(anyID()).Feature
 				c := Check{History: oneIn(3), Plan: oneIn(3), Updated: anyID(), Plain: anyID(), CanTest: func(id spec.ID) bool { return spec.Default().Get(id).Feature != unclaimed }}
 				f := Failure{Scenario: s, Broken: broken, Reduction: Reduction(random.IntN(4)), Unanswered: oneIn(2), Control: oneIn(8)}
-				f.Reached, f.Evident = !f.Unanswered && oneIn(2), anyID()
+				f.Reached = !f.Unanswered && oneIn(2)
 				if oneIn(8) {
 					f.Repeats = anyID()
 				}
@@ -39,7 +39,7 @@ func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 					t.Fatalf("%s becomes %s, although a pod answered: %+v", broken, got, f)
 				case got == "" || levelOf(got) != levelOf(broken) || !c.CanTest(got):
 					t.Fatalf("%s becomes %q without %s: %+v", broken, got, unclaimed, f)
-				case !f.Control && f.Repeats == "" && got != c.Updated && got != f.Evident:
+				case !f.Control && f.Repeats == "" && got != c.Updated:
 					renamed[got] = true
 				}
 			}
@@ -85,11 +85,9 @@ func TestAnExternalIPIsUnreachableOnlyIfAnswersAreMissing(t *testing.T) {
 		Failure
 		want spec.ID
 	}{
-		"a remote pod answers":               {Failure{Broken: local, Reached: true, Evident: local}, local},
-		"the same, fully shrunk":             {Failure{Broken: local, Reached: true, Evident: local, Reduction: Minimal}, local},
-		"the same, after a recreation":       {Failure{Broken: recreated, Reached: true, Evident: local}, local},
-		"the same, on a shared IP":           {Failure{Broken: spec.ProxyExternalIPShared, Reached: true, Evident: local}, local},
-		"the same, only after a recreation":  {Failure{Broken: recreated, Reached: true, Evident: local, Reduction: Minimal}, recreated},
+		"a remote pod answers":               {Failure{Broken: local, Reached: true}, local},
+		"the same, fully shrunk":             {Failure{Broken: local, Reached: true, Reduction: Minimal}, local},
+		"the same, only after a recreation":  {Failure{Broken: recreated, Reached: true, Reduction: Minimal}, recreated},
 		"one pod is never chosen":            {Failure{Broken: spec.ProxyEveryEndpointSelected, Reached: true, Reduction: Partial}, spec.ProxyEveryEndpointSelected},
 		"no answer after a recreation":       {Failure{Broken: recreated, Unanswered: true, Reduction: Minimal}, unreachable},
 		"no answer after a takeover":         {Failure{Broken: spec.ProxyServiceRemoved, Unanswered: true}, unreachable},
@@ -98,27 +96,6 @@ func TestAnExternalIPIsUnreachableOnlyIfAnswersAreMissing(t *testing.T) {
 		c.Scenario = scenario.Scenario{States: []scenario.State{state}}
 		if got := check.Name(c.Failure); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
-		}
-	}
-}
-
-func TestLostAffinityIsBlamedOnRecreationOnlyIfShrinkingShowsIt(t *testing.T) {
-	service := scenario.Service{Families: "4", Ports: []scenario.Port{{}}, Affinity: true}
-	state := scenario.State{Services: []scenario.Service{service}, Probes: []scenario.Probe{{From: scenario.FromPod, To: scenario.ToClusterIP}}}
-	check := Check{CanTest: func(spec.ID) bool { return true }}
-	for _, c := range []struct {
-		reduction Reduction
-		evident   spec.ID
-		want      spec.ID
-	}{
-		{NotShrunk, spec.ProxyAffinityClientIP, spec.ProxyAffinityClientIP},
-		{Partial, spec.ProxyAffinityClientIP, spec.ProxyAffinityClientIP},
-		{Minimal, spec.ProxyAffinityClientIP, spec.ProxyServiceRecreated},
-		{Partial, "", spec.ProxyServiceRecreated},
-	} {
-		f := Failure{Scenario: scenario.Scenario{States: []scenario.State{state}}, Broken: spec.ProxyServiceRecreated, Reduction: c.reduction, Evident: c.evident}
-		if got := check.Name(f); got != c.want {
-			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

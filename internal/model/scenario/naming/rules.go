@@ -23,8 +23,6 @@ func candidatesIf(condition bool, rules func() []requirementCandidate) []require
 
 func (e *failureEvidence) requirementCandidates() []requirementCandidate {
 	shrunk := e.Reduction == Partial || e.isMinimal
-	// Only a fully shrunk scenario shows that a failure needs the recreation, the shared IP or the special case that it is first named after.
-	circumstantial := !e.isMinimal && (AboutLifecycle(e.Broken) || e.violatesAny(spec.ProxyExternalIPShared))
 	coreOnExternalIP := !e.isMinimal && e.probe.To == scenario.ToExternal && spec.Default().Get(e.Broken).Profile == spec.ProfileCore
 	return slices.Concat(
 		[]requirementCandidate{
@@ -32,7 +30,6 @@ func (e *failureEvidence) requirementCandidates() []requirementCandidate {
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
 			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // use the check's own requirement: other checks cover basic reachability
 			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
-			{circumstantial, e.Evident},
 			{!e.targetsClusterIP && !e.probe.Former && AboutLifecycle(e.Broken), clientReachabilityRequirement(e.probe)},
 			{coreOnExternalIP && e.probe.Wire == "", spec.ProxyExternalIPReachable},
 		},

@@ -61,7 +61,8 @@ type Outcome struct {
 	Expires bool
 	// Choices is the minimum number of backends that a new affinity session chooses among, or 0 if that is unspecified.
 	Choices int
-	// Premise, if set, is a requirement that the whole outcome depends on, such as hairpin support. Violations are normally reported under it.
+	// Premise, if set, is a requirement that the whole outcome depends on, such as hairpin support. A violation is provisionally
+	// named after it, and keeps that name only if the scenario passes without the premise (Cluster.WithoutPremise).
 	Premise spec.ID
 
 	// These are the requirements violated by a missing response, by a wrong spread over the backends, and by a wrong client IP.
