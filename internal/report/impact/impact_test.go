@@ -24,6 +24,8 @@ func TestReadFormats(t *testing.T) {
 	for name, text := range map[string]string{
 		"manifest":   cart,
 		"PowerShell": utf16,
+		"CR":         strings.ReplaceAll("kind: Secret\n---\n"+cart, "\n", "\r"),
+		"Pod":        cart + "---\napiVersion: v1\nkind: Pod\nspec: {}\n",
 		"twice":      cart + "---\n" + cart,
 		"helm":       "---\n# Source: a.yaml\n---\nkind: ConfigMap\ndata: {a: '{{ b }}'}\n---\n" + cart + "---\n",
 		"Knative":    cart + "---\napiVersion: serving.knative.dev/v1\nkind: Service\nmetadata: {name: other}\n",
@@ -40,8 +42,9 @@ func TestReadFormats(t *testing.T) {
 
 func TestReadRefuses(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                              "found no Service",
-		"NAME  TYPE\ncart  ClusterIP\n": "-o yaml",
+		"": "found no Service",
+		strings.Replace(cart, "Service", "service", 1):       `no kind "service"`,
+		"NAME  TYPE\ncart  ClusterIP\n":                      "-o yaml",
 		strings.Replace(cart, "ClientIP", "clientip", 1):     `shop/cart: spec.sessionAffinity is "clientip"; use one of None, ClientIP`,
 		strings.Replace(cart, "80", "{{ .Values.port }}", 1): "helm template",
 		cart + "---\nkind: Service\n  spec: {}\n":            "standard input: document 2",

@@ -12,10 +12,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/service-conformance/conformance/internal/result/title"
@@ -100,6 +102,7 @@ func (s *Services) read(name string, r io.Reader) error {
 	if s.size += len(data); s.size > MaxInputSize {
 		return fmt.Errorf("%s: the input exceeds the limit of %d MiB; pass some namespaces at a time", name, MaxInputSize>>20)
 	}
+	data = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))) // the decoder splits documents only at line feeds
 	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(data), 4096)
 	for n := 1; ; n++ {
 		var document json.RawMessage
@@ -118,17 +121,27 @@ func (s *Services) read(name string, r io.Reader) error {
 	}
 }
 
+var coreKinds = sync.OnceValue(func() *runtime.Scheme {
+	scheme := runtime.NewScheme()
+	_ = corev1.AddToScheme(scheme) // it cannot fail on an empty scheme
+	return scheme
+})
+
 // add adds the Services in an object or a list. The items of a ServiceList have no kind of their own.
 func (s *Services) add(document json.RawMessage, defaultKind string) error {
 	var object struct {
 		APIVersion, Kind string
 		Items            []json.RawMessage
+		Spec             *struct{}
 	}
 	if json.Unmarshal(document, &object.Items) != nil {
 		_ = json.Unmarshal(document, &object) // what is no Kubernetes object, such as a chart's values, has no kind
 	}
 	if cmp.Or(object.Kind, defaultKind) == "Service" && !strings.Contains(object.APIVersion, "/") { // Knative has a kind Service too
 		return s.addService(document)
+	}
+	if object.APIVersion == "v1" && object.Spec != nil && !coreKinds().Recognizes(corev1.SchemeGroupVersion.WithKind(cmp.Or(object.Kind, defaultKind))) {
+		return fmt.Errorf("v1 has no kind %.40q; if this is a Service, write kind: Service", object.Kind)
 	}
 	for _, item := range object.Items {
 		if err := s.add(item, strings.TrimSuffix(object.Kind, "List")); err != nil {
