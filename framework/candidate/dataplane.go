@@ -188,6 +188,9 @@ type Probe struct {
 	// Unconnected sends UDP with sendto from a socket that is never connected and does not share its source port. A reply counts only
 	// if it comes from To. A named Connection then has one socket per destination. Unconnected cannot be combined with Reversed.
 	Unconnected bool `json:"unconnected,omitempty"`
+	// Mapped sends to an IPv4 address from an IPv6 socket (::ffff:a.b.c.d), as Java does by default. The packets are the same, but a proxy that
+	// hooks into socket calls sees others. It has no effect on a client without IPv6 sockets, and cannot be combined with Unconnected.
+	Mapped bool `json:"mapped,omitempty"`
 	// Path makes each request an HTTP GET (TCP only).
 	Path string `json:"path,omitempty"`
 	// Payload is how many bytes each request carries in each direction, as a stream or as one datagram. At most MaxPayload.

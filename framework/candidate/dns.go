@@ -15,6 +15,8 @@ type Question struct {
 	// From, if set, is a pod that the check has started, and needs spec.DNSSearchList. Name is then a short name, which is resolved
 	// through that pod's search list. The Resolution has only records of the requested Type, with the short name as their Name.
 	From PodName `json:"from,omitzero"`
+	// Direct sends the question to a pod of the DNS Service instead of to its cluster IP, so that no proxy is involved.
+	Direct bool `json:"direct,omitempty"`
 }
 
 func (q Question) String() string { return fmt.Sprintf("%s %s", q.Name, q.Type) }

@@ -71,10 +71,15 @@ func (cp *ControlPlane) workerClusterIPs(cidr netip.Prefix) []netip.Addr {
 func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
 	b := BandsOf(cp.configuredCIDR(family))
-	size, _ := b.DynamicCount().Float64()
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
-	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // cap the offset, because a bitmap allocator covers at most 65536 addresses
+	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(requestableCount(b)))))
+}
+
+// requestableCount is how many addresses at the start of the dynamic band checks choose from. A bitmap allocator covers at most 65536.
+func requestableCount(b Bands) int {
+	size, _ := b.DynamicCount().Float64()
+	return int(min(size, 1<<15))
 }
 
 // RequestFreeClusterIP calls the callback with an address from FreeClusterIPs, and returns that address and the response. After a rejection it

@@ -64,7 +64,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 		description: *what, declared: d, random: harness.Seeded(checkid.Of(d.Name) + cidr),
 	}
 	s.Invariants = cp.invariants
-	hooks := workspace.Hooks{Attempted: cp.recording, Blocked: state.Withholder()}
+	hooks := workspace.Hooks{Attempted: cp.recording, Allowed: cp.withUnusedValues, Blocked: state.Withholder()}
 	if !d.Traffic {
 		hooks.Allowed = func(t http.RoundTripper) http.RoundTripper { return changeWatcher{t} }
 	}

@@ -65,7 +65,7 @@ func (n *Network) stablePod(ctx context.Context, node string) candidate.Pod {
 	pod, started := n.controlTargetPods[node]
 	n.mu.Unlock()
 	if !started {
-		pod = n.borrowSharedPod(ctx, node)
+		pod = n.borrowSharedPod(ctx, node, false)
 		n.mu.Lock()
 		n.controlTargetPods[node] = pod
 		n.mu.Unlock()

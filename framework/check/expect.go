@@ -39,6 +39,8 @@ type Case struct {
 	Aside bool
 	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
 	Unconnected bool
+	// Mapped sends to an IPv4 address from an IPv6 socket; see candidate.Probe.
+	Mapped bool
 	// ToExternalIP says that To is in spec.externalIPs, and ToLoadBalancerIP that the check put it in status.loadBalancer. They are
 	// needed only if the Service was written without Expose, Change or ChangeStatus.
 	ToExternalIP, ToLoadBalancerIP bool
@@ -54,7 +56,7 @@ type Case struct {
 func (c *Case) probe() candidate.Probe {
 	p := candidate.Probe{
 		From: c.From, To: c.To, Protocol: c.Protocol, Count: c.Shots, SourcePort: c.SourcePort, Connection: c.Connection, Path: c.Path, Interval: c.interval, Payload: c.Payload, Reversed: c.reversed, Rate: c.Rate,
-		Unconnected: c.Unconnected, Wire: c.Wire,
+		Unconnected: c.Unconnected, Mapped: c.Mapped, Wire: c.Wire,
 	}
 	p.Protocol = cmp.Or(p.Protocol, corev1.ProtocolTCP)
 	if p.Count == 0 {

@@ -39,6 +39,7 @@ type Network struct {
 	virtual            bool         // the implementation is simulated, and runs on a virtual clock
 	virtualElapsed     atomic.Int64 // the time that has passed on the virtual clock
 	timeoutFactor      int
+	unrelatedMu        sync.Mutex // held while UnrelatedBackend gets its pod
 
 	mu                sync.Mutex
 	hostPorts         []int32                  // the ports that HostPort hands out, next one first

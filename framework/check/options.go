@@ -119,10 +119,6 @@ func Disruptive(reason string) Option { return func(d *Declaration) { d.Disrupti
 // others can use, and would delay the end of the run. It doubles defaultTrafficTimeout.
 func Long() Option { return func(d *Declaration) { d.Long = true } }
 
-// FirstSlice marks a check as the first, short part of a generated list of test scenarios. That part tries all or most values of each setting once, so it finds
-// bugs quickly. A run therefore starts the check early, unless it takes over a minute.
-func FirstSlice() Option { return func(d *Declaration) { d.FirstSlice = true } }
-
 // Timeout replaces the default time limit of one minute, or three for a check that sends traffic.
 func Timeout(t time.Duration) Option { return func(d *Declaration) { d.Timeout = t } }
 

@@ -58,19 +58,32 @@ func (n *Network) Backends(ctx context.Context, app string, nodes ...string) []c
 func (n *Network) ClientPod(ctx context.Context, node string) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if n.topology.IsSharedNode(node) {
-		return FromPod(n.borrowSharedPod(ctx, node))
+		return FromPod(n.borrowSharedPod(ctx, node, false))
 	}
 	sender := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("client")}, Node: node, ClientOnly: true})
 	n.topology.UpdatePod(sender.PodName, func(p *topology.Pod) { p.Client = true })
 	return FromPod(sender)
 }
 
-func (n *Network) borrowSharedPod(ctx context.Context, node string) candidate.Pod {
+// UnrelatedBackend returns a pod on the first node for the endpoint of a marker, control or bystander Service. A proxy may keep one entry
+// for a backend of several Services, so such a Service would hide that the proxy drops a backend under test. Other checks may use the
+// same pod, so it must not be modified.
+func (n *Network) UnrelatedBackend(ctx context.Context) candidate.Pod {
+	ginkgo.GinkgoHelper()
+	n.unrelatedMu.Lock()
+	defer n.unrelatedMu.Unlock()
+	if pod, found := n.topology.FindPod(func(p *topology.Pod) bool { return p.Unrelated }); found {
+		return pod.Pod
+	}
+	return n.borrowSharedPod(ctx, n.Node(0), true)
+}
+
+func (n *Network) borrowSharedPod(ctx context.Context, node string, unrelated bool) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	lent, err := n.plane.LendPod(ctx, node, contract.DefaultPorts)
 	endCheckOnError(err, "get a shared pod on %s", node)
 	n.notePod(transcript.Start, lent)
-	n.topology.AddPod(topology.Pod{Pod: lent, Shared: true})
+	n.topology.AddPod(topology.Pod{Pod: lent, Shared: true, Unrelated: unrelated})
 	return lent
 }
 
@@ -87,7 +100,7 @@ func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidat
 // anyClientPod is like ClientPod, but prefers a pod that the check already uses, because pods are slow to start.
 func (n *Network) anyClientPod(ctx context.Context, node string) candidate.Client {
 	ginkgo.GinkgoHelper()
-	if pod, found := n.topology.FindPod(func(p *topology.Pod) bool { return p.Node == node && p.Shared }); found {
+	if pod, found := n.topology.FindPod(func(p *topology.Pod) bool { return p.Node == node && p.Shared && !p.Unrelated }); found {
 		return FromPod(pod.Pod)
 	}
 	return n.ClientPod(ctx, node)

@@ -61,7 +61,7 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 		text    string
 	}{
 		{c.From.Address > 0, fmt.Sprint("address ", c.From.Address+1)}, {c.SourcePort != 0, "fixed source port"}, {c.Unconnected, "unconnected socket"},
-		{c.Connection != "", "same connection throughout"},
+		{c.Connection != "", "same connection throughout"}, {c.Mapped, "IPv6 socket"},
 	} {
 		if d.applies {
 			details = append(details, d.text)

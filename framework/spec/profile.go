@@ -44,6 +44,11 @@ func (p Profile) Covers(r *Requirement) bool {
 	return r != nil && (r.Profile == p || r.AlsoIn == p || slices.Contains(p.Parts(), r.Profile))
 }
 
+// OfProxy reports whether r is about the handling of traffic, and not about the API server, DNS, the endpoint controllers or the kubelet.
+func (r *Requirement) OfProxy() bool {
+	return r.Area == Proxy && !slices.Contains([]string{FeatureServiceDNS, FeatureEndpointControllers, FeatureServiceEnvironment}, r.Feature)
+}
+
 // alsoIn computes r.AlsoIn: ProfileDistribution, or "" if r has a KubeProxy* feature or r.Profile is already one of ProfileDistribution.Parts().
 func (r *Requirement) alsoIn() Profile {
 	if kubeProxyFeatureProfiles[r.Feature] != "" || slices.Contains(ProfileDistribution.Parts(), r.Profile) {

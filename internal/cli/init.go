@@ -22,7 +22,7 @@ import (
 
 // flagsRejectedByInit are the flags of `conformance run` that `conformance init` rejects, because they select checks or process check results.
 var flagsRejectedByInit = []string{
-	"suite", "focus", "skip", "smoke", "quick", "slow", "essential", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
+	"focus", "skip", "smoke", "quick", "slow", "essential", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
 	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "junit-property", "sonobuoy", "resume", "rerun",
 }
 
@@ -35,9 +35,10 @@ Write the result as a commented implementation file for run and certify. An exis
 
 It takes the tier flags of run, and has the same safeguards on a cluster in use. What it cannot observe is left out,
 with the reason. With --disposable, so is an optional profile that certify could not complete with the same flags.
+With --suite proxy, the file claims only what a service proxy implements: no API server, DNS, controllers or kubelet.
 It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
 		Example: `  conformance init --tier cluster --context staging --out implementation.yaml
-  conformance init --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
+  conformance init --suite proxy --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
 		Args: rejectArguments,
 	}
 	out := cmd.Flags().String("out", "implementation.yaml", "file to write, which must not exist")
@@ -59,6 +60,10 @@ func (f *runFlags) runInit(ctx context.Context, out io.Writer, path string) erro
 	if i := slices.IndexFunc(flagsRejectedByInit, f.flagSet.Changed); i >= 0 {
 		return usage("--%s cannot be used with init, which chooses its own checks", flagsRejectedByInit[i])
 	}
+	proxyOnly := len(f.Suites) > 0
+	if proxyOnly && !slices.Equal(f.Suites, []string{string(spec.Proxy)}) {
+		return usage("init takes only --suite proxy, for the claim of a service proxy; omit --suite for any other claim")
+	}
 	if !f.flagSet.Changed("tier") {
 		return usage("init requires --tier, such as --tier cluster for the cluster of your kubeconfig")
 	}
@@ -78,6 +83,9 @@ func (f *runFlags) runInit(ctx context.Context, out io.Writer, path string) erro
 	found := observe.Read(result)
 	if len(found.Working) == 0 && len(found.Declarations) == 0 {
 		return &exitError{report.ExitUnknown, fmt.Errorf("nothing could be observed, so %s was not written; core: %s", path, found.Missing[spec.ProfileCore])}
+	}
+	if proxyOnly {
+		found.KeepProxy()
 	}
 	if what := result.Candidate; f.cluster.disposable { // with --disposable, claim only the profiles that certify could complete
 		what.Declarations = map[spec.Declarable]string{}
@@ -107,7 +115,7 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 		f.setFlag("focus", pattern)
 	}
 	f.setFlag("skip", observe.Skip)
-	f.DerivedFocus = true
+	f.DerivedFocus, f.Suites = true, nil // a proxy's features also need checks of the API
 	if !f.flagSet.Changed("report-dir") {
 		dir, err := scratch.New("init")
 		if err != nil {

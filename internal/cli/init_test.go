@@ -50,3 +50,25 @@ func TestInitOverwritesNothing(t *testing.T) {
 		t.Errorf("the file now has %q", text)
 	}
 }
+
+func TestTheClaimOfAProxyLeavesOutTheOtherComponents(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	expectExit(t, dir, 0, "init --tier reference --suite proxy")
+	i, err := readImplementation(filepath.Join(dir, "implementation.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	claimed := spec.ExpandProfiles(i.Profiles)
+	for profile, want := range map[spec.Profile]bool{
+		spec.ProfileCore: true, spec.FeatureNodePort: true, spec.FeatureSessionAffinity: true,
+		spec.FeatureServiceDNS: false, spec.FeatureEndpointControllers: false, spec.FeatureServiceEnvironment: false, spec.FeatureDryRun: false,
+	} {
+		if slices.Contains(claimed, profile) != want {
+			t.Errorf("the claim is %v; want %s in it: %t", claimed, profile, want)
+		}
+	}
+	if !slices.Equal(i.Suites, []string{"proxy"}) {
+		t.Errorf("the suites are %v", i.Suites)
+	}
+}

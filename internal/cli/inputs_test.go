@@ -35,11 +35,12 @@ func planRun(t *testing.T, config, args string) (f *runFlags, printed string, er
 func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {
 	proxyOnly := filepath.Join(t.TempDir(), "proxy.yaml")
 	mustWriteFile(t, proxyOnly, "suites: [proxy]")
-	const api, traffic = "api-port-names-unique-1", "proxy-internal-local-drops-1"
+	const api, traffic = "api-port-names-unique-1", "proxy-affinity-timeout-7"
 	for args, want := range map[string]string{
 		"--smoke --focus " + api + "," + traffic:                                `--focus "` + traffic + `" has no check in --smoke`,
 		"--smoke --shard 1/1 --focus " + api + "," + traffic:                    "has no check in --smoke",
 		"--quick --focus " + api + ",proxy-gap-followed:*":                      "has no check in --quick",
+		"--smoke --seed 7 --focus proxy-gap-foll*":                              "or run:\n  conformance run --seed 7 --focus 'proxy-gap-foll*'",
 		"--suite proxy --focus " + api + "," + traffic:                          `--focus "` + api + `" has no check in the suites of --suite`,
 		"--implementation " + proxyOnly + " --focus " + api + "," + traffic:     "has no check in the suites of the implementation file",
 		"--implementation " + proxyOnly + " --suite proxy,allocation":           "--suite allocation has no check in the suites of the implementation file",

@@ -210,8 +210,8 @@ func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 		t.Run(sig.String(), func(t *testing.T) {
 			began := makeFIFO(t)
 			programs := writeFakeLabBinaries(t, "echo > "+began+"; exec sleep 1000")
-			claim := filepath.Join(t.TempDir(), "claim.yaml") // otherwise a probe of host access would wait for etcd before the checks start
-			mustWriteFile(t, claim, "declarations: {host-access: served}")
+			claim := filepath.Join(t.TempDir(), "claim.yaml") // otherwise a probe of optional paths would wait for etcd before the checks start
+			mustWriteFile(t, claim, "features: [VirtualIP, ServicePorts, EndpointSlices]\ndeclarations: {host-access: served}")
 			r := startSignaledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", dummyProxyFlag,
 				"--implementation", claim)
 			r.awaitLine(" checks, suite ")

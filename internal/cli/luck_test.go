@@ -74,8 +74,8 @@ func TestAnEntryCoversABrokenPathOnlyIfItNamesItsRequirement(t *testing.T) {
 
 func TestABrokenInvariantDoesNotTakeTheSettingsOfTheCheckThatSeesItFirst(t *testing.T) {
 	t.Parallel()
-	const fault, title = "health-check-from-lower-band", "proxy-loadbalancer-local-2"
-	focus := []string{title, string(spec.AllocNodePortUpperBandFirst)}
+	const fault, title = "node-port-ignored", "proxy-loadbalancer-local-2"
+	focus := []string{title, string(spec.APINodePortChosen)}
 	r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--fault", fault, "--focus", focus[0], "--focus", focus[1])
 	var facts []bug.Facts
 	for _, c := range r.Checks {

@@ -92,7 +92,8 @@ func TestPartialSupportOfAPathIsNoWorseThanNone(t *testing.T) {
 	const otherFocus = " --focus proxy-loadbalancer-*r:*,proxy-external-local-from-cluster-1,proxy-every-way*:*,proxy-slice-relabeled-1"
 	for _, c := range effort.Cases([]promiseCase{
 		{"", "--fault local-pod-external-ip" + focus, 0, []spec.ID{spec.ProxyExternalIPFromPod, spec.ProxyHairpinDeclared}},
-		{"", "--fault far-external-ip --lacking routed-client --focus proxy-internal-local-from-cluster-1,proxy-external-ip-reachable-1", 0, []spec.ID{spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod}},
+		{"", "--fault far-external-ip --lacking routed-client --focus proxy-internal-local-from-cluster-1,proxy-external-ip-from-node-1", 0,
+			[]spec.ID{spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod}},
 		{"", other + "load-balancer-not-from-inside" + otherFocus, 0, nil},
 		{"", other + "pod-far-balancer,local-host-balancer" + otherFocus, 0, nil},
 		// kube-proxy must answer on a load balancer IP, and no proxy may choose endpoints by the wrong policy.

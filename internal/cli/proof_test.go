@@ -113,8 +113,9 @@ func TestACheckThatLeavesOutACaseAfterAFailureGivesAResult(t *testing.T) {
 
 func TestTrafficToANodePortThatWasAllocatedTwiceFailsTheAllocation(t *testing.T) {
 	t.Parallel()
-	for faults, policiesFail := range map[string]bool{"node-port-given-twice": false, "node-port-given-twice,external-local-falls-back": true} {
-		r, _ := runOnReference(t, "--seed", "2", "--fault", faults, "--focus", "proxy-every-way-4,proxy-every-way-6,proxy-backend-change-transparent-4")
+	for faults, policiesFail := range map[string]bool{"node-port-given-twice": false, "node-port-given-twice,internal-local-ignored": true} {
+		r, _ := runOnReference(t, "--seed", "2", "--fault", faults+",node-port-ignored", // traffic checks request their node ports
+			"--focus", "proxy-every-way-4,proxy-every-way-6,proxy-backend-change-transparent-4,proxy-internal-local-node-endpoints-1")
 		if got := r.ByID()[spec.AllocNodePortConcurrentDynamic].Verdict; got != result.NonConformant {
 			t.Errorf("%s: the allocation is %s", faults, got)
 		}

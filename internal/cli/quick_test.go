@@ -8,19 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"sigs.k8s.io/yaml"
-
-	"github.com/service-conformance/conformance/fixtures"
-	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogue/checkid"
-	"github.com/service-conformance/conformance/internal/check/harness"
 	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
-	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/quick"
-	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
@@ -37,32 +28,6 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 	}
 	if clusters, err := f.kind.planClusters(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers != 2 || clusters[0].Spares != 0 {
 		t.Errorf("clusters %+v, error %v", clusters, err)
-	}
-}
-
-func TestTheFastRunsHaveACheapCheckOfEveryFeature(t *testing.T) {
-	var lists struct{ Smoke, Quick []string }
-	if err := yaml.UnmarshalStrict(fixtures.Read("fastchecks.yaml"), &lists); err != nil {
-		t.Fatal(err)
-	}
-	unseen, inSmoke := slices.Concat(lists.Smoke, lists.Quick), map[string]bool{}
-	for _, i := range durations.Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}) {
-		id, cheap := checkid.Of(i.Name), i.OwnNodes() == 0 && !i.Serial && !i.Slow && i.Alone < time.Minute
-		if cheap {
-			unseen = slices.DeleteFunc(unseen, func(listed string) bool { return listed == id })
-		}
-		if q := spec.Default().Get(i.Requirements[0]); cheap && !slices.Contains(i.Needs, spec.KubeProxy) && q.Feature != spec.FeatureSCTP {
-			key := i.Suite + " " + q.Feature
-			inSmoke[key] = inSmoke[key] || slices.Contains(durations.FirstPass(), i.Name)
-		}
-	}
-	if len(unseen) > 0 {
-		t.Errorf("fastchecks.yaml lists checks that do not exist or are not cheap: %v", unseen)
-	}
-	for feature, ok := range inSmoke {
-		if !ok {
-			t.Errorf("--smoke has no check of %s", feature)
-		}
 	}
 }
 
@@ -119,12 +84,6 @@ func TestASmokeRunTouchesEveryBehaviorAndSaysWhatComesNext(t *testing.T) {
 	stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--smoke")
 	if code != 0 || strings.Count(stdout, "passed in part") != 6 || !strings.Contains(stdout, "run --quick next") || !strings.Contains(stdout, "partial run (--smoke)") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
-	}
-	for _, d := range harness.All() {
-		// The affinity checks take over a minute, so --smoke may omit them.
-		if d.FirstSlice && !strings.HasPrefix(d.Name, "proxy-affinity-") && !slices.Contains(durations.FirstPass(), d.Name) {
-			t.Errorf("the first pass lacks %q", d.Name)
-		}
 	}
 	for _, name := range []string{"band-offset-no-minimum", "lower-band-first", "duplicate-accepted", "port-names-repeated", "no-affinity", "affinity-never-expires", "internal-local-ignored"} {
 		expectExit(t, t.TempDir(), report.ExitNonConformant, "run --smoke --fail-fast --fault "+name)

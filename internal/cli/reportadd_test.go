@@ -13,7 +13,7 @@ func TestACertificateIsAddedUnderAnyName(t *testing.T) {
 	t.Parallel()
 	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	names := strings.NewReplacer("reference", "Acme | Engine", "v0.1.0", "v1.37.1+k3s1")
-	mustWriteFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(testSubmitterYAML)+smallClaimYAML+"\nprofiles: [ServerSideApply]\n")
+	mustWriteFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(testSubmitterYAML)+smallClaimYAML+"\nprofiles: [OpenAPI]\n")
 	const certify = "certify --implementation claim.yaml --disposable --out b"
 	expectOutput(t, dir, s.arguments(certify), 0, "expected time: ", "disruptive effects")
 

@@ -71,7 +71,8 @@ func (f *runFlags) buildOptionTable() options.Table {
 				Help: "run only these behaviors, requirements or checks, by `IDs` such as session-affinity or globs such as 'alloc-*'"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these behaviors, requirements or checks, by `IDs` or globs"},
 			{Name: "rerun", Value: &f.rerunReportPath, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
-			{Name: "smoke", Value: &f.smoke, Traits: common | uncertified, Help: "stop after the first pass of --quick: the checks that catch the most bugs per second, in the six behaviors and every feature"},
+			{Name: "smoke", Value: &f.smoke, Traits: common | uncertified,
+				Help: "stop after the first pass of --quick: one check of each rule of a proxy, and a sample of the six behaviors and the API schema"},
 			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run the six behaviors and the API schema in depth, and the cheap checks of every feature; on kind, with one cluster configuration in place of the default matrix"},
 			{Name: "explore", Value: &f.Explore, Traits: once | uncertified, Help: "in place of the fixed checks, search for bugs with random histories of Services for this long, such as 10m"},
 			{Name: "replay", Value: &f.ReplayPaths, Traits: once | uncertified | repeated, Help: "in place of the fixed checks, or before --explore, replay the findings of a search in this `file` or directory"},
@@ -161,6 +162,12 @@ func (f *runFlags) rerunCommand(selection []string) string {
 		return commandLine(append(arguments, "--rerun", f.ReportDir))
 	}
 	return commandLine(append(arguments, selection...))
+}
+
+// fullRunCommand is like rerunCommand, but omits --quick and --smoke.
+func (f *runFlags) fullRunCommand(selection []string) string {
+	arguments := slices.DeleteFunc(f.optionTable.Arguments(f.flagSet, options.NoRerun), func(a string) bool { return a == "--quick" || a == "--smoke" })
+	return commandLine(slices.Concat([]string{"run"}, arguments, selection))
 }
 
 // forReport returns a command line as reports record it: with placeholders for the user's commands.

@@ -22,8 +22,7 @@ func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
 	}{
 		{"port-443-unserved,middle-endpoint-lost", "*every entry of lists*", []spec.ID{spec.ProxyEndpointAdded, spec.ProxyEveryWay}, []string{"same cause"}},
 		// The scenario that shows the second fault uses session affinity, so it also triggers the first fault. Both must be reported.
-		{"no-affinity,internal-local-ignored", "*pairs of field values* 1", []spec.ID{spec.ProxyAffinityClientIP, spec.ProxyInternalLocalNodeEndpoints},
-			[]string{"same cause"}},
+		{"no-affinity,internal-local-ignored", "*pairs of field values* 1", []spec.ID{spec.ProxyAffinityClientIP, spec.ProxyInternalLocalNodeEndpoints}, nil},
 		// These faults also show with a few Services, so the basic endpoint requirement must fail, not the requirement about many Services.
 		{"added-endpoint-ignored", "proxy-many-services-1", []spec.ID{spec.ProxyEndpointAdded}, nil},
 		{"removed-endpoint-kept", "proxy-many-services-1", []spec.ID{spec.ProxyEndpointRemoved}, nil},

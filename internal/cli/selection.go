@@ -13,7 +13,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
-	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/run/runner"
@@ -94,7 +93,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	c.OtherRanges = f.Tier == tierKind || f.cluster.kindName != "" // on kind, a check can start its own API server with any Service CIDR
 	c.Smoke = f.smoke
 	if f.quick || f.smoke {
-		c.Quick = quickOrSmokeChecks(f.smoke)
+		c.Quick, c.FullRun = quickOrSmokeChecks(f.smoke), f.fullRunCommand
 	}
 	c.Focus, c.Skip = splitCheckPatterns(c.Focus), splitCheckPatterns(c.Skip)
 	return nil
@@ -102,7 +101,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 
 func quickOrSmokeChecks(smoke bool) []string {
 	if smoke {
-		return durations.FirstPass()
+		return quick.SmokeChecks()
 	}
 	return quick.Checks()
 }

@@ -30,7 +30,7 @@ func (e *ExternalAddresses) Among(s environment.Shard) {
 var externalRanges = []netip.Prefix{netip.MustParsePrefix("198.19.0.0/16"), netip.MustParsePrefix("2001:db8:51::/112")}
 
 // Witness returns an address for testing the route to external IPs. It is in the external ranges, but Take never returns it. Nodes that are created for a run
-// have it as a local address, so an external client that gets no response from it cannot reach the nodes at all (Description.Witnesses).
+// have a local route for it, so an external client that gets no response from it cannot reach the nodes at all (Description.Witnesses).
 func Witness(ipv6 bool) netip.Addr {
 	if ipv6 {
 		return netip.MustParseAddr("2001:db8:51::ffff")

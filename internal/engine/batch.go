@@ -19,6 +19,7 @@ import (
 // batchMember is one of several scenarios that run side by side. They all move to their next state together, so one wait for the proxies serves all.
 type batchMember struct {
 	scenario.Scenario
+	env *scenario.Environment
 	// scenarioObjects writes the scenario's API objects, and knows their names, addresses and ports.
 	scenarioObjects *scenario.Applier
 	serviceNames    []string // of the Services that it has written so far
@@ -85,7 +86,14 @@ func (m *batchMember) describeDeletion(index int) string {
 
 func (tb *testbed) newMember(s scenario.Scenario, isControl bool) *batchMember {
 	tb.usedSlotCount++
-	return &batchMember{Scenario: s, scenarioObjects: tb.env.Place(tb.usedSlotCount, s), isControl: isControl, lastBackendByProbe: map[scenario.Probe]int{}, sessionPins: map[scenario.Probe]sessionPin{}}
+	env := &tb.env
+	if isControl {
+		env = &tb.controlEnv
+	}
+	return &batchMember{
+		Scenario: s, env: env, scenarioObjects: env.Place(tb.usedSlotCount, s), isControl: isControl,
+		lastBackendByProbe: map[scenario.Probe]int{}, sessionPins: map[scenario.Probe]sessionPin{},
+	}
 }
 
 // maxPortAttempts is the maximum number of runs of a scenario whose chosen node port keeps being taken by another Service.

@@ -68,7 +68,7 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 			for _, c := range step.Synced {
 				clients = append(clients, run.env.Client(c.From, c.Node))
 			}
-			cases = append(cases, kit.CaughtUp(ctx, net, run.env.Backends[run.backendNumbers[0]], clients...)...)
+			cases = append(cases, kit.CaughtUp(ctx, net, clients...)...)
 		}
 		if step.Decides != "" {
 			check.Deciding(func() { net.Expect(ctx, step.Text, cases...) }, step.Decides)

@@ -45,7 +45,7 @@ func (tb *testbed) makeFirstConnections(ctx context.Context, trials []probeTrial
 		return
 	}
 	for i, outcomes := range tb.net.Send(ctx, probes...) {
-		if backend := tb.backendOf(&outcomes[0]); backend >= 0 {
+		if backend := first[i].backendOf(&outcomes[0]); backend >= 0 {
 			first[i].sessionPins[first[i].probe.Path()] = sessionPin{backend, first[i].stateIndex}
 		}
 	}
@@ -63,7 +63,7 @@ func (st *Stage) followSessions(trials []probeTrial, seen []check.Observation, o
 			continue
 		}
 		was, pinned := t.sessionPins[t.probe.Path()]
-		is, session := st.backendOf(&o.Outcomes[0]), t.expected.Session
+		is, session := t.backendOf(&o.Outcomes[0]), t.expected.Session
 		continued := pinned && was.stateIndex == t.stateIndex-1
 		if continued {
 			t.requirementBrokenByMove = t.expected.Moved(was.backend, is)
@@ -117,5 +117,5 @@ func (tb *testbed) recordBackendChange(t *probeTrial, was sessionPin, is int, o 
 func (tb *testbed) dependsOnSession(t *probeTrial, o *check.Observation) bool {
 	was, pinned := t.sessionPins[t.probe.Path()]
 	return t.requirementBrokenByMove != "" || pinned && was.stateIndex < t.stateIndex && !t.expected.Backends.Has(was.backend) &&
-		!slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return tb.backendOf(&o) != was.backend })
+		!slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return t.backendOf(&o) != was.backend })
 }

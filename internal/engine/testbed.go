@@ -23,6 +23,7 @@ import (
 type testbed struct {
 	net                 *check.Network
 	env                 scenario.Environment
+	controlEnv          scenario.Environment // like env, with a backend that no scenario has
 	cluster             oracle.Cluster
 	convergenceTimeout  time.Duration // how long a change may take
 	omitsTopologyHints  bool          // if set, scenarios use no topology hints
@@ -81,6 +82,8 @@ func (tb *testbed) prepareEnvironment(ctx context.Context, scenarios []scenario.
 		return addresses[source{client, family}]
 	}
 	tb.env.FreeNodePort = func() int32 { return tb.grantedNodePort(ctx) }
+	tb.controlEnv = tb.env
+	tb.controlEnv.Backends = []candidate.Pod{tb.net.UnrelatedBackend(ctx)}
 }
 
 // startBackends starts the backends that the scenarios use. They may come from the shared pool, unless they use the host network.
@@ -161,8 +164,8 @@ func nodePortPicker(net *check.Network) func(context.Context) int32 {
 		first, last := net.NodePorts()
 		first += check.NodePortBand(first, last)
 		used := net.NodePortsInUse(ctx)
-		for _, offset := range net.Rand().Perm(last - first + 1) {
-			if port := int32(first + offset); !used[port] && !taken[port] {
+		for range last - first + 1 {
+			if port := net.UnusedNodePort(); !used[port] && !taken[port] {
 				taken[port] = true
 				return port
 			}

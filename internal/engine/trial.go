@@ -76,11 +76,12 @@ func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows
 				}
 				continue
 			}
-			t := probeTrial{batchMember: m, probe: p, stateIndex: index, expected: &out, findViolation: st.newViolationFinder(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
+			t := probeTrial{batchMember: m, probe: p, stateIndex: index, expected: &out, requirements: out.Requirements()}
+			t.findViolation = st.newViolationFinder(m.env, &out, &probe, st.env.Family(p.Family))
 			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, false) == "" }}
-			want.Text, want.Shots = st.describeExpected(&out)
+			want.Text, want.Shots = describeExpected(m.env, &out)
 			want.AboutSource, want.AboutPort = out.KeepsSource, out.Port != scenario.BackendPort && out.Backends != 0
 			if v := m.States[index].Service(p.Service); out.Backends != 0 && v != nil && !v.Affinity && !p.Flow && !p.SamePort && listsOtherBackends(&m.States[index], p, &out) {
 				want.Shots = max(want.Shots, check.TrialsUntil(1/float64(out.Backends.Len()+1)))
@@ -146,8 +147,8 @@ func (st *Stage) recordObservation(ctx context.Context, t *probeTrial, o check.O
 		t.stopped, t.findings = true, append(t.findings, f)
 		t.failedProbes = append(t.failedProbes, t.probe)
 		return
-	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
-		t.lastBackendByProbe[t.probe] = st.backendOf(&o.Outcomes[0])
+	case len(o.Outcomes) > 0 && t.backendOf(&o.Outcomes[0]) >= 0:
+		t.lastBackendByProbe[t.probe] = t.backendOf(&o.Outcomes[0])
 		if countsInResults && t.SourcePort != 0 && t.lastBackendByProbe[t.probe] < scenario.Backends {
 			st.unrelatedTraffic.probeFromSameSourcePort(ctx, t, &o.Outcomes[0], st.env.Backends[t.lastBackendByProbe[t.probe]])
 		}
@@ -164,12 +165,13 @@ func (st *Stage) recordObservation(ctx context.Context, t *probeTrial, o check.O
 }
 
 // backendOf returns the number of the backend that answered, or -1.
-func (tb *testbed) backendOf(o *candidate.Outcome) int {
-	backend, _ := tb.env.Answerer(o)
+func (m *batchMember) backendOf(o *candidate.Outcome) int {
+	backend, _ := m.env.Answerer(o)
 	return backend
 }
 
-func (tb *testbed) newViolationFinder(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
+func (tb *testbed) newViolationFinder(env *scenario.Environment, out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily,
+) func([]candidate.Outcome, bool) spec.ID {
 	ginkgo.GinkgoHelper()
 	kept := func(o *candidate.Outcome) bool {
 		return !slices.Contains(kit.NodeAddresses(tb.net), o.Source.Addr().Unmap())
@@ -182,7 +184,7 @@ func (tb *testbed) newViolationFinder(out *oracle.Outcome, probe *candidate.Prob
 		answers := make([]oracle.Answer, len(outcomes))
 		for i := range outcomes {
 			o := &outcomes[i]
-			answers[i].Backend, answers[i].Port = tb.env.Answerer(o)
+			answers[i].Backend, answers[i].Port = env.Answerer(o)
 			answers[i].SourceKept, answers[i].Mishap = out.KeepsSource && kept(o), o.Mishap != ""
 			if o.HTTP != nil {
 				answers[i].Status = o.HTTP.Code
@@ -197,10 +199,10 @@ func (tb *testbed) newViolationFinder(out *oracle.Outcome, probe *candidate.Prob
 const sourceIPKeptText = ", seen from the client's address"
 
 // describeExpected returns a description of the expected outcome, and the number of requests needed to test that outcome.
-func (tb *testbed) describeExpected(out *oracle.Outcome) (text string, requests int) {
+func describeExpected(env *scenario.Environment, out *oracle.Outcome) (text string, requests int) {
 	var pods []candidate.Pod
 	var names []string
-	for b, pod := range tb.env.Backends {
+	for b, pod := range env.Backends {
 		if out.Backends.Has(b) {
 			pods, names = append(pods, pod), append(names, pod.Name)
 		}
@@ -221,7 +223,7 @@ func (tb *testbed) describeExpected(out *oracle.Outcome) (text string, requests 
 	}
 	port := out.Port
 	if out.Backends>>scenario.Backends != 0 {
-		port = tb.env.HostPort
+		port = env.HostPort
 	}
 	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), port)
 	if out.KeepsSource {

@@ -24,7 +24,7 @@ type BaselineOptions struct {
 }
 
 // Baseline returns an expectations file that accepts the failures of the reports. It lists the checks that failed a MUST or were inconclusive,
-// and has an entry for each other requirement that failed. The reasons and comments of an existing file are kept. The notes
+// and has an entry for each other requirement that failed (see also listChecksBelowMust). The reasons and comments of an existing file are kept. The notes
 // say what has changed, and what no entry can accept.
 func Baseline(o BaselineOptions, reports ...*Report) (text []byte, notes []string, err error) {
 	file, err := openBaseline(o.Name, o.Text)
@@ -199,11 +199,27 @@ func (u *baselineUpdate) addFailuresOf(m *baselineRun) {
 			}
 		}
 	}
+	u.listChecksBelowMust(m)
 	for _, f := range m.outcomesIn(verdict.Inconclusive) {
 		if isFaultOfRun(f.Reason) || bug.IsSearch(f.check.Check) {
 			u.note("not listed: %s was inconclusive because of the run: %s", checkid.Of(f.check.Check), oneLine(f.Evidence))
 		} else {
 			u.list(m, f, cmp.Or(cmp.Or(f.check.BlockedBy[f.Requirement]...), f.Requirement), "inconclusive")
+		}
+	}
+}
+
+// listChecksBelowMust lists the traffic checks that failed their own SHOULD or MAY. Another entry accepts those failures, in any check,
+// but a job would wait out the time limit of each for a result that it knows.
+func (u *baselineUpdate) listChecksBelowMust(m *baselineRun) {
+	for _, f := range notAcceptedBy(m.builtIn, m.failures) {
+		if !f.isAwaitedBelowMust() {
+			continue
+		}
+		described, before := u.entryOf(m, func(e *baselineEntry) bool { return e.Requirement == f.Requirement }), len(u.entries)
+		e := u.list(m, f, f.Requirement, "")
+		if u.name(e, f.Requirement); described != nil && len(u.entries) > before {
+			e.Reason = described.Reason
 		}
 	}
 }

@@ -103,12 +103,23 @@ func (r *Report) newFailures() (ids []spec.ID) {
 	return ids
 }
 
-// failingChecks returns the IDs of the checks that are inconclusive, or have a failure that only a list of checks could accept.
+// isAwaitedBelowMust reports whether a traffic check failed its own SHOULD or MAY, as it would with any seed.
+func (f failure) isAwaitedBelowMust() bool {
+	c := f.check
+	return c.Suite == string(spec.Proxy) && c.Requirements[0] == f.Requirement && !isMust(f.Requirement) && !bug.IsSearch(c.Check) && !f.dependsOnSeed()
+}
+
+// failingChecks returns the IDs of the checks that are inconclusive, or have a failure that a baseline lists them for.
 func (m *retester) failingChecks(deviations []*Expectation) map[string]bool {
 	described := slices.DeleteFunc(slices.Clone(deviations), func(x *Expectation) bool { return x.Checks != "" })
 	failing := map[string]bool{}
 	for _, f := range slices.Concat(notAcceptedBy(described, m.failures), m.outcomesIn(verdict.Inconclusive)) {
 		failing[checkid.Of(f.check.Check)] = true
+	}
+	for _, f := range m.failures {
+		if f.isAwaitedBelowMust() {
+			failing[checkid.Of(f.check.Check)] = true
+		}
 	}
 	return failing
 }

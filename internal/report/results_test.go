@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogue/publications"
 	"github.com/service-conformance/conformance/internal/result"
 )
 
@@ -197,12 +198,15 @@ func TestAStoredRowCannotPassBesideItsFailedRequirement(t *testing.T) {
 	}
 }
 
+// catalogue33 returns the digest of the catalogue that reports of revision 8 have.
+func catalogue33() string { return publications.Publications()[32].Digest }
+
 func TestOnlyAnEarlierRevisionMayLackTheRowsOfTheBehaviors(t *testing.T) {
 	for _, c := range []struct {
 		revision  int
 		catalogue string
 		opens     bool
-	}{{8, "", true}, {7, "", false}, {currentRevision, "", false}, {currentRevision, "sha256:0123", false}} {
+	}{{8, catalogue33(), true}, {7, catalogue33(), false}, {currentRevision, "", false}, {currentRevision, "sha256:0123", false}} {
 		r := reportOf(resultWithFailedCases(spec.ProxyHairpin, "a"))
 		r.Revision, r.Catalogue, r.BehaviorVerdicts = c.revision, cmp.Or(c.catalogue, r.Catalogue), nil
 		if read, err := Decode(asJSON(r)); (err == nil) != c.opens || c.opens && len(read.Behaviors()) != 6 {
@@ -213,7 +217,7 @@ func TestOnlyAnEarlierRevisionMayLackTheRowsOfTheBehaviors(t *testing.T) {
 
 func TestAQuickRunOfAnEarlierRevisionOpens(t *testing.T) {
 	r := Build(Run{Selection: &Selection{Quick: true}}, []result.Result{resultWithFailedCases(spec.ProxyHairpin, "a")})
-	r.Revision, r.BehaviorVerdicts = 8, nil
+	r.Revision, r.Catalogue, r.BehaviorVerdicts = 8, catalogue33(), nil
 	r.Missing = slices.DeleteFunc(r.Missing, func(id spec.ID) bool { return id == localDropsID })
 	r.Selection.Unasked, r.Summary.Requirements.NotJudged = []spec.ID{localDropsID}, 0
 	for _, id := range r.missingForFullPass(r.catalogue()) {

@@ -7,7 +7,7 @@ contact: [https://github.com/service-conformance/conformance/issues]
 suites: [proxy]
 dataPlane: {name: calico, version: v3.32.1}
 # Not claimed is what clients outside reach: see README.md.
-features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, ServiceDNS, UDP, DualStack, SessionAffinity, TrafficPolicy,
+features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, UDP, DualStack, SessionAffinity, TrafficPolicy,
   TrafficDistribution, ExternalName]
 declarations:
   affinity-scope: port

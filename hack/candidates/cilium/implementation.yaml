@@ -6,7 +6,7 @@ url: https://cilium.io
 contact: [https://github.com/service-conformance/conformance/issues]
 suites: [proxy]
 dataPlane: {name: cilium, version: v1.20.2}
-features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, ServiceDNS, TerminatingEndpoints, UDP, DualStack, NodePort, ExternalIPs,
+features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, TerminatingEndpoints, UDP, DualStack, NodePort, ExternalIPs,
   LoadBalancer, LoadBalancerSourceRanges, HealthCheckNodePort, SessionAffinity, TrafficPolicy, TrafficDistribution, ExternalName]
 declarations:
   affinity-scope: port

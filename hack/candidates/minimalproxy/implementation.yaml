@@ -6,7 +6,7 @@ url: https://github.com/service-conformance/conformance/tree/main/fixtures/minim
 contact: [https://github.com/service-conformance/conformance/issues]
 suites: [proxy]
 dataPlane: {name: minimalproxy, version: devel}
-features: [VirtualIP, ServicePorts, EndpointSlices, EndpointControllers, HeadlessService, ServiceDNS, TerminatingEndpoints, UDP]
+features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, TerminatingEndpoints, UDP]
 declarations:
   unused-port: network
   hairpin: cluster-ip

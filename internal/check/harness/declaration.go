@@ -32,7 +32,6 @@ type Declaration struct {
 	Alone         bool              `json:"-"`
 	AloneUnless   spec.Capability   `json:"-"`
 	Long          bool              `json:"-"`
-	FirstSlice    bool              `json:"-"`
 	Search        string            `json:"-"`
 	Needs         []spec.Capability `json:"-"`
 	Claiming      []string          `json:"-"`

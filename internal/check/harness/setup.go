@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -96,12 +97,26 @@ type Memory struct {
 	Violations sync.Map
 	// GivenIPs has the cluster IPs that checks were given to request.
 	GivenIPs sync.Map
+	// Draws has the position in each sequence of node ports or cluster IPs, unless Setup.Share keeps it.
+	Draws Counters
 }
 
 // Lessons are what a check has found out that spares the checks of other workers a wait.
 type Lessons struct {
+	// Sequence names a sequence of node ports or cluster IPs to advance. Setup.Share then returns only its Position.
+	Sequence string
+	Position int
 	// Triggers are the smallest settings known to cause each failure.
 	Triggers []verdict.Trigger
+}
+
+// Counters counts by name. The zero value is ready, and safe for concurrent use.
+type Counters struct{ byName sync.Map }
+
+// Next increments the named counter, and returns it.
+func (c *Counters) Next(name string) int {
+	counter, _ := c.byName.LoadOrStore(name, &atomic.Int64{})
+	return int(counter.(*atomic.Int64).Add(1))
 }
 
 // Learned returns the memory of the active run.

@@ -26,6 +26,7 @@ type Pod struct {
 	Shared      bool // other checks may use it at the same time
 	Pooled      bool // it was already running when the check asked for it
 	Client      bool // it is only a client
+	Unrelated   bool // it backs only Services that are not under test
 	Terminating bool // the check has begun to terminate it
 }
 

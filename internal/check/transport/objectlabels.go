@@ -56,9 +56,7 @@ func (l Labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 		case strings.HasSuffix(contentType, "yaml"):
 			body = l.addToYAML(body)
 		}
-		request = request.Clone(request.Context())
-		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
-		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		request = withBody(request, body)
 	}
 	response, err := l.Next.RoundTrip(request)
 	if err != nil {

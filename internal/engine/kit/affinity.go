@@ -53,7 +53,7 @@ func Settle(ctx context.Context, net *check.Network, what string, cases []check.
 		cases[i].Want, cases[i].Shots = check.AlwaysBySame(pods...), connectionsPerClient
 	}
 	outcomes := check.NeedSent(net.Expect(ctx, what, cases...))
-	Settled(ctx, net, pods[0], Hosts(net)...)
+	Settled(ctx, net, Hosts(net)...)
 	chosen := make([]candidate.PodName, len(cases))
 	for i := range cases {
 		if len(outcomes[i]) > 0 {

@@ -136,7 +136,7 @@ func ExposeSelectorless(ctx context.Context, net *check.Network, name string, op
 // Settled waits until the clients' nodes have finished syncing the existing Services, by waiting until a newer Service is served. kube-proxy in ipvs
 // mode fills its ipsets after the virtual servers, in any order, so a new Service that has already answered may refuse connections for the rest of
 // that sync (pkg/proxy/ipvs/proxier.go (v1.37.1) lines 1168 and 1454). Without this wait, those refusals could fail the check's next assertion.
-func Settled(ctx context.Context, net *check.Network, pod candidate.Pod, clients ...candidate.Client) {
+func Settled(ctx context.Context, net *check.Network, clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
-	net.Expect(ctx, "another Service is created", CaughtUp(ctx, net, pod, clients...)...)
+	net.Expect(ctx, "another Service is created", CaughtUp(ctx, net, clients...)...)
 }

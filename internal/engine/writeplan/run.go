@@ -47,7 +47,7 @@ func FirstSlice(dualStack, invalid bool) []any {
 	if invalid {
 		mayFail = plan.Validations()
 	}
-	return append(argumentsForKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...), check.FirstSlice())
+	return append(argumentsForKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...))
 }
 
 var validChangeRequirements = ids(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse)

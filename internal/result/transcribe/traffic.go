@@ -87,6 +87,8 @@ func unsupported(p *candidate.Probe) string {
 		return "the probe goes through a load balancer that a provider sets up"
 	case p.Protocol == corev1.ProtocolSCTP:
 		return "the probe uses SCTP"
+	case p.Mapped:
+		return "the probe sends to an IPv4 address from an IPv6 socket"
 	case p.Payload > 0 || p.Wire != "" || p.Rate > 0 || p.Interval > 0 || p.Connection != "" && p.Path != "":
 		return "the probe depends on the size, timing or flags of its packets"
 	}

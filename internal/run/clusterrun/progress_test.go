@@ -39,10 +39,10 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	p.markClusterBegun(0)
 	now = now.Add(10 * time.Minute) // cluster setup
 	child.Event(result.Event{Check: "a"})
-	now = now.Add(6 * time.Minute) // check a is overdue, so the run seems slow and the estimate grows by a factor of 11/9
+	now = now.Add(6 * time.Minute) // check a is overdue, so the run seems slow and the estimate grows
 	child.Event(result.Event{Check: "b"})
 	finish("b", result.NonConformant)
-	expect("cluster 1/2, 1/5 checks, 1 failed, 16m0s, about 8 min left; running for 360 s: a")
+	expect("cluster 1/2, 1/5 checks, 1 failed, 16m0s, about 9 min left; running for 360 s: a")
 
 	p.markClusterEnded(0) // check a never gets a result
 	cluster = 1
@@ -50,11 +50,11 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	child.Planned(pendingChecks{"a": each, "b": 2 * each})
 	finish("c", result.NotApplicable) // c is not planned, so it does not count as done
 	finish("a", result.NotJudged)
-	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left")
+	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 10 min left")
 
 	child.Event(result.Event{Check: "b"})
 	child.Event(result.Event{Check: "b", Step: &result.Step{Done: 1200, Total: 4094, Unit: "addresses"}})
-	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left; 1,200 of 4,094 addresses: b")
+	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 10 min left; 1,200 of 4,094 addresses: b")
 
 	p.markClusterEnded(1)
 	expect("cluster 2/2, 2/2 checks, 1 failed, 16m0s; cleaning up")

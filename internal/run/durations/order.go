@@ -19,7 +19,7 @@ type Order struct {
 	Seed int64
 	// ExpectedToFail names the checks with known deviations. If they send traffic, they are slow, because they wait for a timeout.
 	ExpectedToFail []string
-	// FirstPass names the checks that start before the others, in order of priority.
+	// FirstPass names the checks that start before the others.
 	FirstPass []string
 }
 
@@ -109,9 +109,6 @@ func (o Order) groupIntoQueues(items []Item) (all []*checkQueue) {
 		}
 		q.items, q.timeLeft = append(q.items, item), q.timeLeft+q.addedTime(item)
 		q.urgency = max(q.urgency, 2*boolToInt(item.First)+boolToInt(long || item.Traffic && slices.Contains(o.ExpectedToFail, item.Name)))
-		if rank := slices.Index(o.FirstPass, item.Name); rank >= 0 {
-			q.urgency = max(q.urgency, len(o.FirstPass)-rank)
-		}
 	}
 	for _, q := range all { // checks that restart the API server go last, because a restarted server is not reused
 		slices.SortStableFunc(q.items, func(a, b Item) int {

@@ -82,7 +82,8 @@ func (r *Running) updateTimePerCheck(now time.Time) {
 // For a check that reports steady progress, the time left is projected from its own rate instead. It does not count toward the pace, or one
 // slow check would inflate the estimate for all others. The result is never less than any running check's projected time or announced wait.
 func TimeLeft(remaining, done, spent time.Duration, now time.Time, clusters ...*Running) time.Duration {
-	const prior = 5 * time.Minute // damps the pace early in the run, when checks are slow because they also start pods
+	// prior damps the pace early in the run, when checks are slow because they also start pods.
+	prior := min(5*time.Minute, time.Second+(remaining+done)/10)
 	var counted, longest time.Duration
 	for _, r := range clusters {
 		r.updateTimePerCheck(now)

@@ -22,8 +22,15 @@ func TestChecksThatStillRunDoNotSlowTheEstimate(t *testing.T) {
 		running.Stop(fmt.Sprint(i), start.Add(spent))
 	}
 	// The eight checks took three minutes, but were expected to take one minute in total.
-	if got := TimeLeft(12*time.Minute, time.Minute, spent, start.Add(spent), &running); got.Round(time.Second) != 16*time.Minute {
-		t.Errorf("got %s, want 16m0s", got)
+	if got := TimeLeft(12*time.Minute, time.Minute, spent, start.Add(spent), &running); got.Round(time.Minute) != 22*time.Minute {
+		t.Errorf("got %s, want 22m", got)
+	}
+}
+
+func TestTheEstimateOfAShortRunFollowsItsPace(t *testing.T) {
+	// Half of the work took four times as long as recorded.
+	if got := TimeLeft(time.Minute, time.Minute, 4*time.Minute, time.Now()); got < 3*time.Minute || got > 4*time.Minute {
+		t.Errorf("got %s, want three to four minutes", got)
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package milestones prints a line in a run's log for each sixbehaviors.Behavior (a group of requirements), when it first fails or when all its checks have
-// ended. It also prints the status of every behavior once the checks of durations.FirstPass have ended.
+// ended. It also prints the status of every behavior once the checks of quick.SmokeChecks have ended.
 package milestones
 
 import (
@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/words"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
 // Result is the part of a check's verdict that Log needs. A child process sends it to its parent.
@@ -36,7 +37,7 @@ func ResultOf(v *report.CheckVerdict) Result {
 // Log tracks the progress of each behavior during a run. It is not safe for concurrent use.
 type Log struct {
 	behaviors []*behaviorProgress
-	// pendingFirstPass is the set of keys of the unfinished checks of durations.FirstPass. It is empty if the first pass is the whole run.
+	// pendingFirstPass is the set of keys of the unfinished checks of quick.SmokeChecks. It is empty if the first pass is the whole run.
 	pendingFirstPass map[string]bool
 }
 
@@ -49,17 +50,17 @@ type behaviorProgress struct {
 	failed, inconclusive bool
 }
 
-// New returns a Log for the given checks of each cluster. It announces the end of the initial checks (durations.FirstPass) only for
+// New returns a Log for the given checks of each cluster. It announces the end of the initial checks (quick.SmokeChecks) only for
 // the first cluster, because the other clusters start much later.
 func New(clusters ...[]durations.Item) (l Log) {
-	items := slices.Concat(clusters...)
+	items, firstPass := slices.Concat(clusters...), quick.SmokeChecks()
 	l.pendingFirstPass = map[string]bool{}
 	for _, item := range slices.Concat(clusters[:min(1, len(clusters))]...) {
-		if !item.Serial && slices.Contains(durations.FirstPass(), item.Name) { // serial checks run last, so they would delay the announcement
+		if !item.Serial && slices.Contains(firstPass, item.Name) { // serial checks run last, so they would delay the announcement
 			l.pendingFirstPass[item.Key()] = true
 		}
 	}
-	if !slices.ContainsFunc(items, func(i durations.Item) bool { return !slices.Contains(durations.FirstPass(), i.Name) }) {
+	if !slices.ContainsFunc(items, func(i durations.Item) bool { return !slices.Contains(firstPass, i.Name) }) {
 		clear(l.pendingFirstPass)
 	}
 	for _, b := range sixbehaviors.All() {

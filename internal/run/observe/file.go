@@ -43,8 +43,8 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	}
 	claimed := spec.ExpandProfiles(f.Profiles())
 	comment("", "The profiles to test. A few basic checks of each were run, so certify may still find failures.")
-	comment("", "Those beyond distribution are optional. A certificate must test each one that is named here in full.")
-	fmt.Fprintf(&b, "profiles: [%s]\n", plaintext.List(f.Profiles()))
+	comment("", "Those beyond %s are optional. A certificate must test each one that is named here in full.", ifElse(f.proxyOnly, "core", "distribution"))
+	fmt.Fprintf(&b, "profiles: [%s]\n%s", plaintext.List(f.Profiles()), ifElse(f.proxyOnly, "suites: [proxy]\n", ""))
 	if len(f.Missing) > 0 {
 		comment("", "Left out:")
 	}

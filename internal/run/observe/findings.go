@@ -30,6 +30,8 @@ type Findings struct {
 	configuredDeclarations map[spec.Declarable]string // declaration values read from the proxy's configuration
 	// omitProxyName is true if there is no service proxy, or if it is kube-proxy, which every run detects automatically.
 	omitProxyName bool
+	// proxyOnly is true if the claim is that of a service proxy.
+	proxyOnly bool
 }
 
 // Read extracts the findings from the report of a run.
@@ -106,11 +108,20 @@ func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Prof
 	}
 }
 
-// LeftOut returns a line for each profile that is missing, with the reason.
+// LeftOut returns a line for each reason why profiles are missing.
 func (f *Findings) LeftOut() (lines []string) {
+	var reasons []string
+	names := map[string][]string{}
 	for _, p := range slices.SortedFunc(maps.Keys(f.Missing), spec.CompareProfiles) {
-		part := ifElse(slices.Contains(spec.ProfileDistribution.Parts(), p), " (a part of distribution)", "")
-		lines = append(lines, string(p)+part+": "+f.Missing[p])
+		if why := f.Missing[p]; p != spec.ProfileCore { // every file claims core
+			if names[why] == nil {
+				reasons = append(reasons, why)
+			}
+			names[why] = append(names[why], string(p)+ifElse(!f.proxyOnly && slices.Contains(spec.ProfileDistribution.Parts(), p), " (a part of distribution)", ""))
+		}
+	}
+	for _, why := range reasons {
+		lines = append(lines, strings.Join(names[why], ", ")+": "+why)
 	}
 	return lines
 }
@@ -191,8 +202,20 @@ func isExplainedByNetwork(observed string, around []environment.Surrounding) boo
 	})
 }
 
+// KeepProxy limits the claim to the profiles that have requirements for a service proxy.
+func (f *Findings) KeepProxy() {
+	ofOthers := func(p spec.Profile) bool {
+		return !slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return r.Profile == p && r.OfProxy() })
+	}
+	f.Working, f.proxyOnly = slices.DeleteFunc(f.Working, ofOthers), true
+	maps.DeleteFunc(f.Missing, func(p spec.Profile, _ string) bool { return ofOthers(p) })
+}
+
 // Profiles returns the profiles to claim: core and all working profiles. If all parts of the distribution profile work, that profile replaces them.
 func (f *Findings) Profiles() []spec.Profile {
+	if f.proxyOnly {
+		return slices.Compact(append([]spec.Profile{spec.ProfileCore}, f.Working...))
+	}
 	parts := spec.ProfileDistribution.Parts()
 	others := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(parts, p) })
 	if !slices.ContainsFunc(parts, func(p spec.Profile) bool { return f.Missing[p] != "" }) {

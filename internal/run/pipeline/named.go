@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/internal/catalogue/checkid"
 	"github.com/service-conformance/conformance/internal/check/harness"
@@ -32,7 +33,15 @@ func (p *Plan) emptySelectionErrors() (problems []error) {
 
 // whyNoCheckRuns returns an error that names the option that excludes every check of s. It returns nil if a check runs, or if that option is --skip.
 func (p *Plan) whyNoCheckRuns(s runner.Selection, running []harness.Declaration) error {
-	if slices.ContainsFunc(running, s.Selects) {
+	// A generated check may fail almost any requirement. It stands in for the checks that test one only if there are none.
+	tests := func(d harness.Declaration) bool {
+		d.MayFail = nil
+		return s.Selects(d)
+	}
+	if p.Searches() || !slices.ContainsFunc(harness.All(), tests) {
+		tests = s.Selects
+	}
+	if slices.ContainsFunc(running, tests) {
 		return nil
 	}
 	checks := s.Plan().Selected()
@@ -48,7 +57,7 @@ func (p *Plan) whyNoCheckRuns(s runner.Selection, running []harness.Declaration)
 		return errors.New("has no check; remove it")
 	}
 	s.Skip = p.userSkipPatterns
-	checks = s.Plan().Selected()
+	checks = slices.DeleteFunc(s.Plan().Selected(), func(d harness.Declaration) bool { return !tests(d) })
 	if len(checks) == 0 {
 		return nil
 	}
@@ -69,7 +78,11 @@ func (p *Plan) whyNoCheckRuns(s runner.Selection, running []harness.Declaration)
 		return errors.New("has no check in the suites of the implementation file; remove it, or add its suite there")
 	}
 	if emptiedBy(p.Quick, name) {
-		return fmt.Errorf("has no check in %[1]s; remove it, or omit %[1]s", shortRun)
+		selection := []string{"--focus", shortPattern(strings.Join(s.Focus, ""))}
+		if len(s.Focus) == 0 {
+			selection = []string{"--suite", s.Suites[0]}
+		}
+		return fmt.Errorf("has no check in %s; remove it, or run:\n  %s", shortRun, p.FullRun(selection))
 	}
 	return errors.New("needs a different Service CIDR; remove it, or omit --service-cidr")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/run/runner"
 )
 
@@ -63,7 +64,7 @@ func (s *runSchedule) priorities(run *runner.Options, spareNodes int) map[string
 		}
 	}
 	if own == nil {
-		own = durations.FirstPass()
+		own = quick.SmokeChecks()
 	}
 	var failing []string
 	for _, i := range rest {

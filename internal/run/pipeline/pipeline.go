@@ -22,6 +22,8 @@ type Config struct {
 	runner.Selection
 	// Quick, if not nil, narrows the selection to the checks with these names, and marks the report as that of a quick run.
 	Quick []string
+	// FullRun returns the command that runs what the given flags select, without --quick and --smoke. It is required with Quick.
+	FullRun func(selection []string) string
 	// DerivedFocus is true if the program set Focus, not the user. It is then not an error if other options exclude a focused check.
 	DerivedFocus bool
 	// WithoutPods is true if the user told the run to start no pods, so that it need not test traffic.

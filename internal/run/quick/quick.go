@@ -1,4 +1,4 @@
-// Package quick defines the checks and the cluster of `run --quick`.
+// Package quick defines the checks and the cluster of `run --quick` and `run --smoke`.
 package quick
 
 import (
@@ -18,36 +18,34 @@ import (
 // ServiceCIDR returns the comma-separated Service CIDRs of the one kind cluster that a quick run creates.
 func ServiceCIDR() string { return "10.96.0.0/16,fd00:10:96::/112" }
 
+// lists is the content of fixtures/fastchecks.yaml.
+type lists struct {
+	// Smoke and Quick hold check IDs. --quick runs both.
+	Smoke, Quick []string
+	// NotInSmoke maps each requirement of a proxy that has no check in Smoke to the reason.
+	NotInSmoke map[spec.ID]string
+}
+
+var listed = sync.OnceValue(func() (l lists) {
+	if err := yaml.UnmarshalStrict(fixtures.Read("fastchecks.yaml"), &l); err != nil {
+		panic(fmt.Sprintf("embedded fastchecks.yaml: %v", err))
+	}
+	return l
+})
+
 // Checks returns the names of the checks that --quick runs. Only the suites that the program imports are included.
-func Checks() (names []string) {
+func Checks() []string { return namesOf(slices.Concat(listed().Smoke, listed().Quick)) }
+
+// SmokeChecks is like Checks, for --smoke. Longer runs start with these checks.
+func SmokeChecks() []string { return namesOf(listed().Smoke) }
+
+func namesOf(ids []string) (names []string) {
 	for _, d := range harness.All() {
-		if id := checkid.Of(d.Name); isQuickCheck(&d) || slices.Contains(breadth().Smoke, id) || slices.Contains(breadth().Quick, id) {
+		if slices.Contains(ids, checkid.Of(d.Name)) {
 			names = append(names, d.Name)
 		}
 	}
 	return names
-}
-
-// breadth returns the IDs in fixtures/fastchecks.yaml.
-var breadth = sync.OnceValue(func() (lists struct{ Smoke, Quick []string }) {
-	if err := yaml.UnmarshalStrict(fixtures.Read("fastchecks.yaml"), &lists); err != nil {
-		panic(fmt.Sprintf("embedded fastchecks.yaml: %v", err))
-	}
-	return lists
-})
-
-// WidensSmoke reports whether --smoke runs the check with this name for its breadth, whatever it adds to the six behaviors.
-func WidensSmoke(name string) bool { return slices.Contains(breadth().Smoke, checkid.Of(name)) }
-
-// isQuickCheck reports whether --quick runs d for its depth. It runs the fast apischema checks, and the checks of a sixbehaviors.Behavior (a requirement
-// group in the summary) that need no node of their own. A check that only adds cases to requirements that other checks test
-// (Deepened) is included only if its main requirement belongs to a behavior, and it needs no extra node or API server.
-func isQuickCheck(d *harness.Declaration) bool {
-	if len(d.Deepens) > 0 {
-		fixedCIDR, nodePorts := d.Ranges()
-		return OfBehavior(d.Requirements[0]) && d.OwnNodes() == 0 && !fixedCIDR && nodePorts == ""
-	}
-	return d.Suite == string(spec.APISchema) || slices.ContainsFunc(d.Requirements, OfBehavior) && d.OwnNodes() == 0
 }
 
 // OfBehavior reports whether a requirement belongs to one of sixbehaviors.All, the groups of requirements that a run's summary lists.

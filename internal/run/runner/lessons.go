@@ -12,12 +12,16 @@ import (
 
 // lessons collects what the checks of all workers have found out about the implementation.
 type lessons struct {
-	mu  sync.Mutex
-	all harness.Lessons
+	mu    sync.Mutex
+	all   harness.Lessons
+	draws harness.Counters
 }
 
 // share stores add, and returns all that is known so far. It implements check.Setup.Share.
 func (l *lessons) share(add harness.Lessons) harness.Lessons {
+	if add.Sequence != "" {
+		return harness.Lessons{Position: l.draws.Next(add.Sequence)}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.all.Triggers = append(l.all.Triggers, add.Triggers...)

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/environment"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
+	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/kindcluster"
 	_ "github.com/service-conformance/conformance/suites/allocation"
@@ -69,7 +70,7 @@ func TestTheFirstClusterAnswersForEveryBehaviorFirst(t *testing.T) {
 	}
 	log, printed := milestones.New(clusters...), ""
 	for _, i := range first.Items {
-		if !i.Serial && slices.Contains(durations.FirstPass(), i.Name) {
+		if !i.Serial && slices.Contains(quick.SmokeChecks(), i.Name) {
 			printed += log.Add(milestones.Result{Key: i.Key(), Tested: true})
 		}
 	}

@@ -12,6 +12,7 @@
 //     A connection that a probe keeps open by name belongs to the lease, which identifies one check's use of the agent.
 //   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and returns a list of
 //     candidate.Resolution. The default domain comes from the pod's search list. A question with "from" is resolved through the search list.
+//     One with "direct" goes to the address in the field of that name, beside "domain".
 //   - POST PathEnviron: returns the environment of the agent, a list of "NAME=value", sorted.
 //   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that identifies itself as this pod, and returns its addresses and
 //     ports. Only an agent outside the cluster supports this. POST PathKillHosted?lease=ID {"namespace":"…","name":"…"} closes it.
@@ -234,7 +235,7 @@ func (a *agent) externalClientAddress(from candidate.Client, to netip.Addr) (net
 const defaultDomain = "cluster.local"
 
 // resolve sends all questions concurrently to the pod's name server. An empty domain defaults to the cluster domain in the pod's resolv.conf.
-func (a *agent) resolve(ctx context.Context, domain string, questions []candidate.Question) ([]candidate.Resolution, error) {
+func (a *agent) resolve(ctx context.Context, domain, direct string, questions []candidate.Question) ([]candidate.Resolution, error) {
 	pod, err := a.resolvConf()
 	if err != nil {
 		return nil, err
@@ -244,9 +245,13 @@ func (a *agent) resolve(ctx context.Context, domain string, questions []candidat
 	errs := make([]error, len(questions))
 	var asked sync.WaitGroup
 	for i, q := range questions {
+		server := pod.server
+		if q.Direct {
+			server = cmp.Or(direct, server)
+		}
 		asked.Go(func() {
 			results[i], errs[i] = traffic.Search(q, pod.searchList, domain, func(q candidate.Question) (candidate.Resolution, error) {
-				return traffic.Ask(ctx, pod.server, domain+".", q)
+				return traffic.Ask(ctx, server, domain+".", q)
 			})
 			results[i].Domain = domain
 		})

@@ -301,7 +301,7 @@ func TestClientIsToldWhy(t *testing.T) {
 		if _, err := c.Probe(t.Context(), "a", []candidate.Probe{{}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", responseBody, err, want)
 		}
-		if _, err := c.Resolve(t.Context(), "cluster.local", make([]candidate.Question, 2)); err == nil {
+		if _, err := c.Resolve(t.Context(), "cluster.local", "", make([]candidate.Question, 2)); err == nil {
 			t.Errorf("%s was taken for two resolutions", responseBody)
 		}
 	}
@@ -358,7 +358,7 @@ func TestNamesAreAskedForInOrder(t *testing.T) {
 		for i := range want {
 			want[i].Domain = strings.TrimSuffix(c.want, ".")
 		}
-		got, err := r.client.Resolve(t.Context(), c.domain, questions)
+		got, err := r.client.Resolve(t.Context(), c.domain, "", questions)
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v: %+v, %v, want %+v", c, got, err, want)
 			continue
@@ -369,11 +369,11 @@ func TestNamesAreAskedForInOrder(t *testing.T) {
 			}
 		}
 	}
-	if _, err := r.client.Resolve(t.Context(), "cluster.local", []candidate.Question{{Name: "app", Type: "MX"}}); err == nil {
+	if _, err := r.client.Resolve(t.Context(), "cluster.local", "", []candidate.Question{{Name: "app", Type: "MX"}}); err == nil {
 		t.Error("a type that is not known was asked for")
 	}
 	r.resolvConf = func() (resolvConf, error) { return resolvConf{}, errors.New("no DNS here") }
-	if _, err := r.client.Resolve(t.Context(), "cluster.local", questions); err == nil || !strings.Contains(err.Error(), "no DNS here") {
+	if _, err := r.client.Resolve(t.Context(), "cluster.local", "", questions); err == nil || !strings.Contains(err.Error(), "no DNS here") {
 		t.Errorf("without a name server: %v", err)
 	}
 }

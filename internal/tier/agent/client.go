@@ -52,10 +52,10 @@ func (c *Client) Probe(ctx context.Context, lease string, probes []candidate.Pro
 }
 
 // Resolve queries the pod's DNS server and returns the result of each question, in order. domain is the cluster domain.
-// If it is empty, it is taken from the pod's search list, or else defaults to "cluster.local".
-func (c *Client) Resolve(ctx context.Context, domain string, questions []candidate.Question) ([]candidate.Resolution, error) {
+// If it is empty, it is taken from the pod's search list, or else defaults to "cluster.local". Direct questions go to the server at direct.
+func (c *Client) Resolve(ctx context.Context, domain, direct string, questions []candidate.Question) ([]candidate.Resolution, error) {
 	var results []candidate.Resolution
-	if err := c.sendCommand(ctx, PathResolve, nil, resolveRequest{domain, questions}, &results); err != nil {
+	if err := c.sendCommand(ctx, PathResolve, nil, resolveRequest{domain, direct, questions}, &results); err != nil {
 		return nil, err
 	}
 	if len(results) != len(questions) {

@@ -54,6 +54,7 @@ type setReadyRequest struct {
 // resolveRequest is the body of PathResolve.
 type resolveRequest struct {
 	Domain    string               `json:"domain,omitempty"`
+	Direct    string               `json:"direct,omitempty"`
 	Questions []candidate.Question `json:"questions"`
 }
 
@@ -123,7 +124,7 @@ var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.V
 		if err := decodeStrict(body, &in); err != nil {
 			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
-		return a.resolve(ctx, in.Domain, in.Questions)
+		return a.resolve(ctx, in.Domain, in.Direct, in.Questions)
 	},
 	PathConnect: func(context.Context, *agent, url.Values, []byte) (any, error) { return struct{}{}, nil },
 	PathEnviron: func(context.Context, *agent, url.Values, []byte) (any, error) { return containerEnvironment() },

@@ -23,7 +23,8 @@ func TestShortNamesGoThroughTheSearchListOfThePod(t *testing.T) {
 	pod.server, _ = startFakeDNS(t) // the fake server has an A record for every name, and no other records
 	r.resolvConf = func() (resolvConf, error) { return pod, nil }
 	from := candidate.PodName{Namespace: "ns", Name: "client"}
-	got, err := r.client.Resolve(t.Context(), "", []candidate.Question{{Name: "app", Type: candidate.A, From: from}, {Name: "app", Type: candidate.AAAA, From: from}})
+	got, err := r.client.Resolve(t.Context(), "", "",
+		[]candidate.Question{{Name: "app", Type: candidate.A, From: from}, {Name: "app", Type: candidate.AAAA, From: from}})
 	if err != nil {
 		t.Fatal(err)
 	}

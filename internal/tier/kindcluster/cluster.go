@@ -115,10 +115,6 @@ func createKindCluster(ctx context.Context, k *Kind, config []byte, nodes int, d
 		if prepareErr != nil || o.SetUp == "" {
 			return prepareErr
 		}
-		// Add the test addresses before installing the proxy, because some proxies, such as Cilium, reload their data path when a node gains an address.
-		if err := k.runOnAllNodes(ctx, addReachabilityIPsScript()); err != nil {
-			return err
-		}
 		return k.applyAndAwaitStaticPods(ctx, func() error { return runSetupCommand(ctx, o.SetUp, name, kubeconfig, logDir) })
 	}
 	return create(ctx, k, name, file, logDir, install, func(ctx context.Context, kubeconfig string) error {

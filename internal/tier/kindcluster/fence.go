@@ -17,10 +17,10 @@ import (
 
 // Fence keeps test traffic inside a cluster. The nodes reject packets to Service addresses that the proxy does not serve, and to the
 // documentation and benchmark networks, with an ICMP error that no proxy uses. Otherwise those packets would reach the surrounding network,
-// which may even respond to them. Each node also gets the contract.Witness addresses, with which external clients test that they can reach it.
+// which may even respond to them. Each node also answers at the contract.Witness addresses, with which external clients test that they can reach it.
 type Fence struct {
 	nodes              []nodes.Node
-	installOutput      []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
+	installOutput      []string // for each node, the output of fenceScript: its old ICMP rate limits
 	removeFilterScript string   // a script that removes the egress filter, or "" if the fence installed no filter
 	forgetUndo         func()
 }
@@ -92,7 +92,7 @@ func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimitSysctls)
 	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", icmpLimitSysctls)
-	s.WriteString(addReachabilityIPsScript())
+	s.WriteString(witnessScript("add"))
 	unassigned := slices.Concat(ranges, testNetworks)
 	s.WriteString(deadEndScript(unassigned))
 	s.WriteString(`uplinks=$({ ip -4 route show default; ip -6 route show default || true; } | sed -n 's/.* dev \([^ ]*\).*/, "\1"/p' | tr -d '\n')` + "\n")
@@ -118,24 +118,21 @@ func fenceScript(ranges []netip.Prefix) string {
 	return s.String()
 }
 
-// addReachabilityIPsScript returns a script that adds to a node's loopback interface the addresses with which external clients test that they can
-// reach it (contract.Witness). It prints those that it added, and ignores errors: the node may already have them, or have only one IP family.
-func addReachabilityIPsScript() string {
-	const add = "if ip addr add %[1]s dev lo 2>/dev/null; then echo %[1]s; fi\n"
-	return fmt.Sprintf(add, contract.Witness(false)) + fmt.Sprintf(add, contract.Witness(true))
+// witnessScript returns a script that adds or deletes the local routes that make a node answer at the addresses of contract.Witness. They are
+// not assigned to an interface, because a proxy such as Cilium recompiles its programs whenever a node's addresses change. Cilium also takes
+// a local IPv4 route for an address, unless it has a source (pkg/datapath/tables/node_address.go, v1.20.2). The script ignores errors, because the
+// node may have only one IP family.
+func witnessScript(verb string) string {
+	return fmt.Sprintf("ip -4 route %[1]s local %[2]s dev lo src %[2]s 2>/dev/null || true\nip -6 route %[1]s local %[3]s dev lo 2>/dev/null || true\n",
+		verb, contract.Witness(false), contract.Witness(true))
 }
 
-// undoFenceScript returns a script that undoes the changes listed in the output of fenceScript. Addresses that the node
-// had before the fence stay, because a proxy such as Cilium recompiles its programs whenever a node's addresses change.
+// undoFenceScript returns a script that restores the settings in the output of fenceScript, and removes its routes.
 func undoFenceScript(printed string) (script string) {
-	for item := range strings.FieldsSeq(printed) {
-		if strings.Contains(item, "=") {
-			script += "sysctl -w " + item + " >/dev/null 2>&1 || true\n"
-		} else {
-			script += "ip addr del " + item + " dev lo 2>/dev/null || true\n"
-		}
+	for setting := range strings.FieldsSeq(printed) {
+		script += "sysctl -w " + setting + " >/dev/null 2>&1 || true\n"
 	}
-	return script + removeDeadEndScript
+	return script + witnessScript("del") + removeDeadEndScript
 }
 
 func nftFamily(p netip.Prefix) string {

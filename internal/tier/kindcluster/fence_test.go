@@ -46,7 +46,7 @@ func TestOnlyANodeWithEBPFObjectsGetsTheDeadEnd(t *testing.T) {
 	for pinned, routes := range map[string]int{"": 0, "/sys/fs/bpf/tc/globals/nat": len(testNetworks)} {
 		node := "sysctl() { :; }\nnft() { :; }\nfind() { echo " + pinned + "; }\nip() { echo \"$*\"; }\n"
 		commands, err := exec.CommandContext(t.Context(), "sh", "-ec", node+fenceScript(nil)).CombinedOutput()
-		if err != nil || strings.Count(string(commands), "route add ") != routes {
+		if err != nil || strings.Count(string(commands), " dev eth0 via ") != routes {
 			t.Errorf("with %q pinned, want %d routes, got %v:\n%s", pinned, routes, err, commands)
 		}
 	}
@@ -68,16 +68,21 @@ func TestLeasesHaveNoWitness(t *testing.T) {
 		if !contract.IsExternal(w) || w.Is6() != six {
 			t.Errorf("%s is no witness of external addresses", w)
 		}
-		if !strings.Contains(fenceScript(nil), "ip addr add "+w.String()+" dev lo") {
+		if !strings.Contains(fenceScript(nil), " route add local "+w.String()+" dev lo") {
 			t.Errorf("the nodes do not get %s", w)
 		}
 	}
 }
 
-func TestOnlyAnAddressThatTheFenceAddedIsRemoved(t *testing.T) {
-	script := undoFenceScript("net.ipv4.icmp_ratelimit=1000\n" + contract.Witness(true).String() + "\n")
-	if !strings.Contains(script, "sysctl -w net.ipv4.icmp_ratelimit=1000 ") || !strings.Contains(script, "ip addr del "+contract.Witness(true).String()) ||
-		strings.Contains(script, contract.Witness(false).String()) {
-		t.Error(script)
+func TestTheFenceChangesNoAddressOfANode(t *testing.T) {
+	undo := undoFenceScript("net.ipv4.icmp_ratelimit=1000\n")
+	if !strings.Contains(undo, "sysctl -w net.ipv4.icmp_ratelimit=1000 ") || !strings.Contains(undo, "route del local "+contract.Witness(true).String()) {
+		t.Error(undo)
+	}
+	if want := " dev lo src " + contract.Witness(false).String(); !strings.Contains(fenceScript(nil), want) {
+		t.Errorf("the local route lacks %q, so Cilium takes it for an address", want)
+	}
+	if both := fenceScript(nil) + undo; strings.Contains(both, "ip addr") {
+		t.Errorf("a change of addresses makes an eBPF proxy compile its programs again:\n%s", both)
 	}
 }

@@ -55,7 +55,7 @@ var (
 
 	// By default, connect() does not pin a UDP socket to one endpoint. A proxy that pins must abort the socket when the endpoint is removed.
 	isUDPSocketPinned  = rulebook.Rule(registry, "udp-socket-pinned", func(*candidate.Probe) bool { return false }, spec.ProxyUDPFlowFollowsEndpoints)
-	abortsPinnedSocket = rulebook.Rule(registry, "udp-socket-aborted", func() bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
+	abortsPinnedSocket = rulebook.Rule(registry, "udp-socket-aborted", func(*candidate.Probe) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
 	// An established connection survives proxy restarts and endpoint changes.
 	keepsConnection = rulebook.Rule(registry, "packet-of-connection-kept", func(*flow, bool) bool { return true }, spec.ProxyRestartKeepsTraffic)
@@ -64,6 +64,9 @@ var (
 	forgetsClosedConnections = rulebook.Rule(registry, "packet-of-ended-connection-forgotten", func() bool { return true }, spec.ProxyEndpointRemoved)
 	// A health check on an open connection reports the current state of the Service.
 	reevaluatesHealthCheck = rulebook.Rule(registry, "packet-health-asked-anew", func(bool) bool { return true }, spec.ProxyHealthCheckPortCloses)
+
+	// Queries reach the DNS server through the cluster IP of its Service.
+	reachesDNSService = rulebook.Rule(registry, "dns-service-reached", func() bool { return true }, spec.ProxyUDPForwarded)
 
 	// DNS answers reflect the current records, whatever an earlier query for the name returned.
 	choosePTRAnswer = rulebook.Rule(registry, "dns-reverse-forgotten", func(_, now candidate.Resolution) candidate.Resolution { return now }, spec.ProxyDNSReverse)

@@ -272,6 +272,18 @@ var packetFaults = []faultEdit{
 		pinUDPSockets(b)
 		abortsPinnedSocket.In(b).Off()
 	}},
+	{fault.New("mapped-udp-socket-pinned-silently", "A connected IPv6 socket with an IPv4 destination keeps sending to a deleted Pod, and gets no error.",
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
+		isUDPSocketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.Mapped })
+		abortsPinnedSocket.In(b).Off()
+	}},
+	{fault.New("last-use-of-backend-cuts-connections",
+		"Established connections to an endpoint break when it stops serving, unless another Service has it as a serving endpoint.",
+		spec.ProxyBackendChangeLossless), keepsConnection.Replaced(func(f *flow, _ bool) bool {
+		return f.decision.Answer != proxy.Forward || f.proxyNode.HasServingEndpoint(f.backendAddress)
+	})},
+	{fault.New("dns-service-unreachable", "Queries to the cluster IP of the DNS Service get no response.",
+		spec.ProxyUDPForwarded), func(b *book) { reachesDNSService.In(b).Off() }},
 	{fault.New("udp-flow-older-than-proxy-stale", "A UDP flow that started before a proxy restart stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), reroutesUDPFlow.Replaced(func(f *flow, _ bool) bool { return f == nil || f.proxyStartCount == f.proxyNode.Starts() })},
 	{fault.New("restart-cuts-further-slices", "On startup, the proxy breaks the connections to all but the first endpoint that it sees for a Service.",

@@ -48,6 +48,10 @@ func (d *dataPlane) Resolve(_ context.Context, questions []candidate.Question) (
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
 	for i, q := range questions {
+		if !q.Direct && !reachesDNSService.In(d.world.book).Do() {
+			answers[i].Said = candidate.Unanswered
+			continue
+		}
 		if q.From.Name != "" {
 			var err error
 			answers[i], err = d.resolveWithSearchList(zone, q)

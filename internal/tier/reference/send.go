@@ -227,7 +227,7 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 		return candidate.Outcome{}, false
 	}
 	if backend, exists := d.world.backendAt(f.backendAddress, p.Protocol); backend != f.backend {
-		if exists || pinned && abortsPinnedSocket.In(d.world.book).Do() {
+		if exists || pinned && abortsPinnedSocket.In(d.world.book).Do(p) {
 			return candidate.Outcome{Result: candidate.Refused}, true
 		}
 		return candidate.Outcome{Result: candidate.Dropped}, true

@@ -149,9 +149,12 @@ var errNoResponse = errors.New("no answer")
 
 // openBoundSocket creates a socket in the namespace and binds it to source. The kernel fills in a zero port or address.
 func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (_ int, err error) {
-	family, protocol := unix.AF_INET, probe.Protocol
+	family, protocol, ipv6Only := unix.AF_INET, probe.Protocol, 1
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
+	}
+	if to.Addr().Is4In6() {
+		ipv6Only = 0
 	}
 	fd := -1
 	if err := in.do(func() (err error) { fd, err = newSocket(family, protocol); return err }); err != nil {
@@ -173,7 +176,7 @@ func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.Addr
 		options = append(options, [3]int{unix.SOL_SOCKET, unix.SO_REUSEADDR, 1})
 	}
 	if family == unix.AF_INET6 {
-		options = append(options, [3]int{unix.SOL_IPV6, unix.IPV6_V6ONLY, 1})
+		options = append(options, [3]int{unix.SOL_IPV6, unix.IPV6_V6ONLY, ipv6Only})
 	}
 	if protocol != corev1.ProtocolTCP { // enable ICMP error reporting, which TCP already has during the handshake
 		options = append(options, [3]int{unix.SOL_IP, unix.IP_RECVERR, 1})
@@ -214,6 +217,14 @@ func sockaddr(a netip.AddrPort) unix.Sockaddr {
 	return &unix.SockaddrInet4{Addr: a.Addr().As4(), Port: int(a.Port())}
 }
 
+// mapped returns an IPv4 address in the form that an IPv6 socket takes.
+func mapped(a netip.AddrPort) netip.AddrPort {
+	if !a.Addr().IsValid() {
+		return a
+	}
+	return netip.AddrPortFrom(netip.AddrFrom16(a.Addr().As16()), a.Port())
+}
+
 // connectError is an error of the connect call itself.
 type connectError struct{ error }
 
@@ -221,6 +232,12 @@ func (e connectError) Unwrap() error { return e.error }
 
 // dial opens a socket and connects it, unless the probe asks for an unconnected socket.
 func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to netip.AddrPort, timeout time.Duration) (*socket, error) {
+	if probe.Mapped && to.Addr().Is4() {
+		s, err := dial(ctx, in, probe, mapped(source), mapped(to), timeout)
+		if !errors.Is(err, unix.EAFNOSUPPORT) {
+			return s, err
+		}
+	}
 	fd, err := openBoundSocket(in, probe, source, to)
 	if err != nil {
 		return nil, err

@@ -41,20 +41,6 @@ func countDifferentPods(a, b []candidate.PodName) int {
 	return n
 }
 
-// awaitNodeSync waits until the node with the given index has applied all earlier changes to Services and EndpointSlices. It creates a
-// marker Service and waits until the node serves it. That is enough, because a watch delivers changes in order.
-func awaitNodeSync(ctx context.Context, net *check.Network, gateway int, pod candidate.Pod) {
-	ginkgo.GinkgoHelper()
-	marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), kit.WithoutSelector(), kit.OnNodePorts()))
-	net.CreateSlice(ctx, net.Slice(marker, pod))
-	from := check.Outside(net.Node(gateway))
-	if !net.Has(spec.ExternalClient) {
-		from = net.ClientPod(ctx, net.Node(gateway))
-	}
-	net.Expect(ctx, "an unrelated Service is created",
-		check.Case{From: from, To: kit.OnNode(net, gateway, marker), Want: check.AnsweredBy(pod), Aside: true})
-}
-
 // createAffinityService creates a NodePort Service with session affinity, and an EndpointSlice for pods. The returned function replaces the endpoints.
 func createAffinityService(ctx context.Context, net *check.Network, name string, pods ...candidate.Pod) (*corev1.Service, func(pods ...candidate.Pod)) {
 	ginkgo.GinkgoHelper()
@@ -142,7 +128,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			cases := kit.FromEach(clientsWithDistinctIPs(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods...)
 			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"changed":"yes"},"annotations":{"example.com/changed":"yes"}}}`)
-			awaitNodeSync(ctx, net, 0, pods[0])
+			kit.Settled(ctx, net, check.Host(net.Node(0)))
 			kit.Stay(ctx, net, "the Service is labeled and another Service is created", cases, chosen)
 			ports, err := json.Marshal(append(slices.Clone(svc.Spec.Ports), check.Port("more", corev1.ProtocolTCP, 81, check.BackendPort)))
 			check.Must(err)
@@ -203,8 +189,16 @@ var _ = ginkgo.Describe("session affinity", func() {
 
 	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod is deleted", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, kit.Exposed("app", kit.Sticky(), kit.OnNodePorts()))
+			// No other check has this port. The pods come from the shared pool, and a node port that the proxy has leaked can still have one of them
+			// as a backend on the usual port. That would make this a test of a pod that backs two Services, by chance.
+			const ownPort = 8086
+			pods := make([]candidate.Pod, 3)
+			for i := range pods {
+				pods[i] = net.Start(ctx, candidate.Pod{
+					Node: net.Node(i), Labels: map[string]string{"app": "app"}, Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: ownPort}},
+				})
+			}
+			svc := net.Expose(ctx, kit.Exposed("app", check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, ownPort)), kit.Sticky(), kit.OnNodePorts()))
 			expectOnlyAffectedClientsMove(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
 		})
 
@@ -226,26 +220,9 @@ var _ = ginkgo.Describe("session affinity", func() {
 
 	check.It(spec.ProxyAffinityFirstPacket, "answers the first SYN or datagram of each new client with sessionAffinity ClientIP", func(ctx context.Context, net *check.Network) {
 		pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-		for k, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-			// The check fails only if the first packet of every client is lost. Add Services, each new to the clients, until that is less likely
-			// than 1e-9 (check.FalseAlarm) with a correct proxy, even on a network that drops one packet in six.
-			var cases []check.Case
-			for len(cases) < check.TrialsUntil(5./6) && (k == 0 || net.Claims(spec.FeatureUDP)) {
-				svc := kit.ExposeSelectorless(ctx, net, net.Name("app"), kit.Sticky())
-				net.CreateSlice(ctx, net.Slice(svc, pods...))
-				cases = append(cases, kit.FromEach(clients, check.ServiceAddress(svc, kit.ExposedPort), protocol)...)
-			}
-			kit.Settled(ctx, net, pods[0], clients...)
-			// Send one probe for each case, and stop at the first that gets a response without a retransmission.
-			answered := slices.ContainsFunc(cases, func(c check.Case) bool {
-				o := net.Send(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: protocol})[0][0]
-				return o.Result == candidate.Answered && o.Repeated == 0
-			})
-			for i := range cases {
-				cases[i].Want = check.AnsweredBy(pods...)
-			}
-			net.Expect(ctx, "the clients connect again", cases...)
-			Expect(answered || len(cases) == 0, check.As("the first %s packets of new clients", protocol).Expected("answered").Observed("all %d were lost, and later ones were answered", len(cases))).To(BeTrue())
+		expectFirstPacketAnswered(ctx, net, corev1.ProtocolTCP, pods, clients)
+		if net.Claims(spec.FeatureUDP) {
+			expectFirstPacketAnswered(ctx, net, corev1.ProtocolUDP, pods, clients)
 		}
 	})
 
@@ -256,10 +233,31 @@ var _ = ginkgo.Describe("session affinity", func() {
 			cases := kit.FromEach(clientsWithDistinctIPs(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods[:2]...)
 			endpoints(pods...)
-			awaitNodeSync(ctx, net, 0, pods[0])
+			kit.Settled(ctx, net, check.Host(net.Node(0)))
 			kit.Stay(ctx, net, "endpoints have been added", cases, chosen)
 		})
 })
+
+// expectFirstPacketAnswered fails only if the first packet of every client is lost. It adds Services, each new to the clients, until one
+// is answered, or until that many losses are less likely than check.FalseAlarm on a network that drops one packet in six.
+func expectFirstPacketAnswered(ctx context.Context, net *check.Network, protocol corev1.Protocol, pods []candidate.Pod, clients []candidate.Client) {
+	ginkgo.GinkgoHelper()
+	answered, tried := false, 0
+	for !answered && tried < check.TrialsUntil(5./6) {
+		svc := kit.ExposeSelectorless(ctx, net, net.Name("app"), kit.Sticky())
+		net.CreateSlice(ctx, net.Slice(svc, pods...))
+		kit.Settled(ctx, net, clients...)
+		cases := kit.FromEach(clients, check.ServiceAddress(svc, kit.ExposedPort), protocol)
+		for i, c := range cases {
+			o := net.Send(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: protocol})[0][0]
+			answered, cases[i].Want = answered || o.Result == candidate.Answered && o.Repeated == 0, check.AnsweredBy(pods...)
+		}
+		net.Expect(ctx, "the clients connect again", cases...)
+		tried += len(cases)
+	}
+	subject := check.As("the first %s packets of new clients", protocol).Expected("answered").Observed("all %d were lost, and later ones were answered", tried)
+	Expect(answered, subject).To(BeTrue())
+}
 
 // expectOnlyAffectedClientsMove pins clients to the pods of svc, and calls disablePod to take one pod out of service. It asserts that the clients of
 // that pod get pinned to one of the remaining pods, and that all other clients keep their pod.
@@ -267,9 +265,7 @@ func expectOnlyAffectedClientsMove(ctx context.Context, net *check.Network, svc 
 	ginkgo.GinkgoHelper()
 	clients := clientsWithDistinctIPs(ctx, net)
 	chosen := kit.Settle(ctx, net, "the Service is created", kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP), pods...)
-	// Pick a pod that clients are pinned to. Avoid pods[0] if possible: kit.Settle waits for the nodes to sync by probing a temporary
-	// Service that is backed by pods[0].
-	lost := chosen[max(slices.IndexFunc(chosen, func(pod candidate.PodName) bool { return pod != pods[0].PodName }), 0)]
+	lost := chosen[0]
 	k := slices.IndexFunc(pods, func(pod candidate.Pod) bool { return pod.PodName == lost })
 	left := slices.Delete(slices.Clone(pods), k, k+1)
 	disablePod(pods[k], left)

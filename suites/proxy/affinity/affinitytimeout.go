@@ -92,7 +92,7 @@ func (fixture *affinityTimeoutFixture) createServicesAndClients(ctx context.Cont
 			first[i].Want = check.AnsweredBy(pods...)
 		}
 		net.Expect(ctx, "the Service is created", first...)
-		kit.Settled(ctx, net, pods[0], kit.Hosts(net)...)
+		kit.Settled(ctx, net, kit.Hosts(net)...)
 		return clients
 	}
 	kit.Settle(ctx, net, "the Service is created", first, pods...)
@@ -310,7 +310,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			shortened, lengthened := fixture.createServicesAndClients(ctx, "shortened", kit.StickyTime(3600)), fixture.createServicesAndClients(ctx, "lengthened", kit.StickyTime(1))
 			shortened.setAffinityTimeout(ctx, short)
 			lengthened.setAffinityTimeout(ctx, long)
-			kit.Settled(ctx, net, fixture.pods[1], kit.Hosts(net)...)
+			kit.Settled(ctx, net, kit.Hosts(net)...)
 			lengthened.expectAffinityKept(ctx, between, long)
 			shortened.expectAffinityExpired(ctx, between, short)
 		})

@@ -59,7 +59,7 @@ func expectIdleSessionsExpire(ctx context.Context, net *check.Network, family co
 		served[i].Want = check.AnsweredBy(pods...)
 	}
 	net.Expect(ctx, "the Services are created", served...)
-	kit.Settled(ctx, net, pods[0], kit.Hosts(net)...)
+	kit.Settled(ctx, net, kit.Hosts(net)...)
 
 	idle.connectAll(ctx)
 	moved, pause := 0, time.Duration(0)

@@ -24,13 +24,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 				check.With(func(s *corev1.Service) { s.Spec.ExternalName = kit.ExternalHost })))
 			net.CreateSlice(ctx, net.Slice(alias, pods...))
 			callers := append(kit.Outsiders(net), clients...)
-			// A second, ordinary Service uses the same external IP on another port, to show that the IP itself is reachable.
-			net.Expose(ctx, check.Service("other", kit.Selecting("app"), kit.OnExternalIPs(external),
-				check.WithPorts(check.Port("", corev1.ProtocolTCP, 81, check.BackendPort))))
-			cases := slices.Concat(kit.Once(kit.EachWay(kit.ExposedAt(external), check.NotBy(pods...), callers...)), kit.CaughtUp(ctx, net, pods[0], clients...))
-			for _, c := range callers {
-				cases = append(cases, check.Case{From: c, To: netip.AddrPortFrom(external, 81), Want: check.AnsweredBy(pods...)})
-			}
+			cases := append(kit.Once(kit.EachWay(kit.ExposedAt(external), check.NotBy(pods...), callers...)), externalIPControls(ctx, net, clients)...)
 			net.Expect(ctx, "a Service of type ExternalName is created, and then others", cases...)
 		})
 
@@ -46,7 +40,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			if a, err := netip.ParseAddr(alias.Spec.ClusterIP); err == nil {
 				addresses = append(addresses, a)
 			}
-			kit.Settled(ctx, net, pods[0], clients...)
+			kit.Settled(ctx, net, clients...)
 			var cases []check.Case
 			for _, a := range addresses {
 				cases = append(cases, kit.Connections(kit.EachWay(netip.AddrPortFrom(a, uint16(port)), kit.NotBy(pods...), clients...))...)
@@ -68,7 +62,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			}
 			net.Expect(ctx, "the Service is created", everywhere(svc, check.AnsweredBy(pods...))...)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"`+kit.ExternalHost+`"}}`)
-			net.Expect(ctx, "its type becomes ExternalName", append(kit.Once(everywhere(svc, check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], inside...)...)...)
+			net.Expect(ctx, "its type becomes ExternalName", append(kit.Once(everywhere(svc, check.NotBy(pods...))), kit.CaughtUp(ctx, net, inside...)...)...)
 			now := net.Change(ctx, svc.Name, `{"spec":{"type":"NodePort","externalName":null}}`)
 			net.Expect(ctx, "its type becomes NodePort", everywhere(now, check.AnsweredByEach(pods...))...)
 		})

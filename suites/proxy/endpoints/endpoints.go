@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/model/scenario"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -69,8 +70,23 @@ var _ = ginkgo.Describe("endpoints", func() {
 					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers[:2]), clients...)...)
 				}
 			}
-			kit.Settled(ctx, net, pods[0], client) // wait for the proxy first, so that the many probes below need no retry
+			kit.Settled(ctx, net, client) // wait for the proxy first, so that the many probes below need no retry
 			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers), client)...)
+		})
+
+	check.It(spec.ProxyEveryEndpointSelected, "sends traffic to both of two endpoints that share an IP and differ in port",
+		func(ctx context.Context, net *check.Network) {
+			numbers := []int{check.BackendPort, scenario.SecondBackendPort}
+			pods, client := kit.Listening(ctx, net, "app", numbers, net.Node(0)), net.ClientPod(ctx, net.Node(1))
+			svc := kit.ExposeSelectorless(ctx, net, "app")
+			for _, number := range numbers {
+				slice := net.Slice(svc, pods...)
+				for k := range slice.Ports {
+					slice.Ports[k].Port = new(int32(number))
+				}
+				net.CreateSlice(ctx, slice)
+			}
+			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers), client)...)
 		})
 
 	traffic := From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0).To(EveryNodePort)).Alternating()

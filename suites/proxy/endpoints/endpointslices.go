@@ -34,15 +34,15 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			all := kit.ClusterIPCalls(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...)
 			one, two := net.CreateSlice(ctx, net.Slice(svc, pods...)), net.CreateSlice(ctx, net.Slice(svc))
 			net.Expect(ctx, "the Service is created", all...)
-			kit.Settled(ctx, net, pods[0], clients[0], check.Host(net.Node(2)))
+			kit.Settled(ctx, net, clients[0], check.Host(net.Node(2)))
 			kit.Unbroken(ctx, net, check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), func() {
 				two.Endpoints = net.Slice(svc, pods...).Endpoints
 				two = net.UpdateSlice(ctx, two)
 				one.Endpoints = nil
 				one = net.UpdateSlice(ctx, one)
-				net.Expect(ctx, "all endpoints move to another EndpointSlice", append(slices.Clone(all), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
+				net.Expect(ctx, "all endpoints move to another EndpointSlice", append(slices.Clone(all), kit.CaughtUp(ctx, net, clients...)...)...)
 				net.DeleteSlice(ctx, one)
-				net.Expect(ctx, "their previous EndpointSlice is deleted", append(slices.Clone(all), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
+				net.Expect(ctx, "their previous EndpointSlice is deleted", append(slices.Clone(all), kit.CaughtUp(ctx, net, clients...)...)...)
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
@@ -65,6 +65,20 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				Service("after", Endpoints(A0, A1)), Slice("after", 1, Endpoints(A0.Draining()))).Then(
 				traffic.Of("before", "after").Gets(EachOf(A0, A1))).SeenBy(Pods(0, 2)),
 		}})
+
+	check.It(spec.ProxySliceRelabeled, "stops using the endpoints of an EndpointSlice whose label comes to name another Service",
+		func(ctx context.Context, net *check.Network) {
+			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))
+			// A proxy with this bug keeps the endpoints under the Service's name, so that name must be unique.
+			from, to := kit.ExposeSelectorless(ctx, net, "relabeled-from"), kit.ExposeSelectorless(ctx, net, "relabeled-to")
+			net.CreateSlice(ctx, net.Slice(from, pods[0]))
+			moving := net.CreateSlice(ctx, net.Slice(from, pods[1]))
+			net.Expect(ctx, "the Services are created", kit.ClusterIPCalls(from, check.AnsweredByEach(pods...), client)...)
+			moving.Labels[discoveryv1.LabelServiceName] = to.Name
+			net.UpdateSlice(ctx, moving)
+			net.Expect(ctx, "an EndpointSlice is relabeled for another Service", append(
+				kit.ClusterIPCalls(from, kit.OnlyBy(2, pods[0]), client), kit.ClusterIPCalls(to, check.AnsweredBy(pods[1]), client)...)...)
+		})
 
 	check.It(spec.ProxyEndpointWithoutNodeRemote, "treats an endpoint without a nodeName as local or remote, as declared",
 		func(ctx context.Context, net *check.Network) {
@@ -119,7 +133,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			at := append(clients, check.Host(net.Node(1)))
 			net.Expect(ctx, "a usable EndpointSlice is created alongside unusable ones (addressType FQDN, the other IP family, no port numbers, no ports)", append(
-				kit.ToClusterIP(svc, kit.OnlyBy(4, pods[0]), at...), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
+				kit.ToClusterIP(svc, kit.OnlyBy(4, pods[0]), at...), kit.CaughtUp(ctx, net, clients...)...)...)
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Expect(ctx, "the usable EndpointSlice gets another endpoint", kit.ClusterIPCalls(svc, kit.ExactlyBy(4, pods...), at...)...)

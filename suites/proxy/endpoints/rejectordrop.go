@@ -15,7 +15,7 @@ import (
 // the given requirement instead. The pod must be running on the first node.
 func expectAsDeclared(ctx context.Context, net *check.Network, declared string, requirement spec.ID, pod candidate.Pod, cases func(check.Want) []check.Case) {
 	ginkgo.GinkgoHelper()
-	kit.Settled(ctx, net, pod, check.Host(net.Node(1)))
+	kit.Settled(ctx, net, check.Host(net.Node(1)))
 	unanswered := check.About(requirement, net.WithinClaims(cases(kit.TurnedAway())...)...)
 	for _, outcomes := range net.Expect(ctx, "the Service is created", unanswered...) {
 		if outcomes == nil {

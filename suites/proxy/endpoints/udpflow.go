@@ -65,7 +65,7 @@ func startFlowsWhenReachable(ctx context.Context, net *check.Network, what strin
 func awaitSyncKeepingFlowsAlive(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
 	ginkgo.GinkgoHelper()
 	anything := check.Want{Text: "anything", Shots: 1, Met: func([]candidate.Outcome) bool { return true }}
-	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, pod, clients...) }, flows(anything)...)
+	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, clients...) }, flows(anything)...)
 }
 
 // staleFlowTimeout is how long a UDP flow may still reach a removed endpoint after the nodes have applied the removal.
@@ -108,6 +108,10 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				cases := toUDPFlows(net, kit.ToClusterIP(svc, want, client, check.Host(net.Node(0))))
 				for i := range cases {
 					cases[i].Unconnected = false
+					if c := cases[i]; c.To.Addr().Is4() {
+						c.Mapped, c.Connection = true, "IPv6 socket "+c.Connection
+						cases = append(cases, c)
+					}
 				}
 				return cases
 			}
@@ -130,7 +134,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			steady := func(want check.Want) []check.Case {
 				return toUDPFlows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)...)...))
 			}
-			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(steady(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
+			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(steady(check.NotBy(pods...))), kit.CaughtUp(ctx, net, clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			net.Expect(ctx, "its first endpoint is added", steady(check.AnsweredBy(pods[0]))...)
 			slice.Endpoints = nil
@@ -194,7 +198,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			atNodePort := func(want check.Want) []check.Case {
 				return append(busy(want), withContinuousTraffic(toUDPFlows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}
-			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
+			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			net.Expect(ctx, "its first endpoint is added", atNodePort(check.AnsweredBy(pods[0]))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints

@@ -30,11 +30,10 @@ type allFeaturesService struct {
 }
 
 // featureWorksAlone reports whether a Service that uses only the given feature is reachable. If not, it marks the given requirement as failed.
-func featureWorksAlone(ctx context.Context, net *check.Network, client candidate.Client, backend candidate.Pod, id spec.ID, feature check.ServiceOption) bool {
+func featureWorksAlone(ctx context.Context, net *check.Network, client candidate.Client, id spec.ID, feature check.ServiceOption) bool {
 	ginkgo.GinkgoHelper()
-	svc := net.Expose(ctx, kit.Exposed(net.Name("alone"), kit.WithoutSelector(), feature))
-	net.CreateSlice(ctx, net.Slice(svc, backend))
-	kit.Settled(ctx, net, backend, client)
+	svc, backend := kit.Unrelated(ctx, net, net.Name("alone"), feature)
+	kit.Settled(ctx, net, client)
 	return net.Expect(ctx, "a Service with one feature is created", check.About(id, kit.ToClusterIP(svc, check.AnsweredBy(backend), client)[0])...)[0] != nil
 }
 
@@ -63,7 +62,7 @@ func createAllFeaturesService(ctx context.Context, net *check.Network, name stri
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
 	dualStack := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
 	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // Claims also records the use of dual-stack in the report
-		featureWorksAlone(ctx, net, client, backends[0], spec.ProxyDualStackAddresses, dualStack) {
+		featureWorksAlone(ctx, net, client, spec.ProxyDualStackAddresses, dualStack) {
 		features = append(features, dualStack)
 	}
 	s.Service, s.addresses = kit.ExposeOutside(ctx, net, name, append(features, options...)...)
@@ -128,7 +127,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 				net.CreateSlice(ctx, kit.SliceOf(net, s.Service, net.OtherFamily(), all...))
 				byRequirement[spec.ProxyDualStackAddresses] = kit.EachWay(kit.AtFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
 			}
-			kit.Settled(ctx, net, all[0], pods[2]) // wait for this client's node to sync, or the cases that expect no response would pass trivially
+			kit.Settled(ctx, net, pods[2]) // wait for this client's node to sync, or the cases that expect no response would pass trivially
 			expectCasesByRequirement(ctx, net, "the Service is created", byRequirement)
 		})
 
@@ -139,7 +138,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			everywhere := func(want check.Want) []check.Case {
 				return append(kit.ToClusterIP(s.Service, want, client), kit.Arrivals(net, 0, s.Service, s.addresses, want)...)
 			}
-			kit.Settled(ctx, net, pods[0], client)
+			kit.Settled(ctx, net, client)
 			net.ExpectNow(ctx, "a Service with the label is created, and then another", everywhere(kit.NotBy(pods...))...)
 			net.Change(ctx, s.Name, `{"metadata":{"labels":{"`+check.LabelProxyName+`":null}}}`)
 			net.Expect(ctx, "the label is removed", everywhere(check.AnsweredBy(pods...))...)

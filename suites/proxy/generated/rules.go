@@ -28,7 +28,7 @@ var _ = ginkgo.Describe("the traffic rules", func() {
 			st := engine.NewStage(net)
 			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).Scenarios())
 		})
-		check.It(c.requirement, "generated: "+c.title+slice, check.FirstSlice(), engine.Diagnosing, check.Backends(5), func(ctx context.Context, net *check.Network) {
+		check.It(c.requirement, "generated: "+c.title+slice, engine.Diagnosing, check.Backends(5), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).FirstSlice())
 		})
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("the traffic rules", func() {
 			st.RunPlan(ctx, spec.ProxyAffinityTimeout, st.Planner(coverage.TimeoutRule).Scenarios())
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for timeoutSeconds and no longer"+slice, check.FirstSlice(), engine.Diagnosing, check.Backends(5),
+	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for timeoutSeconds and no longer"+slice, engine.Diagnosing, check.Backends(5),
 		func(ctx context.Context, net *check.Network) {
 			st := engine.NewTimingStage(net)
 			st.RunPlan(ctx, spec.ProxyAffinityTimeout, st.Planner(coverage.TimeoutRule).FirstSlice())

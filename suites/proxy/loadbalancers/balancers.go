@@ -211,7 +211,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			if provisions { // once a newer Service has its load balancer, the implementation must also have seen the Service with the class
 				kit.BalancerOf(ctx, net, net.Expose(ctx, loadBalancerService(net, "plain")), nil)
 			} else {
-				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
+				kit.Settled(ctx, net, net.ClientPod(ctx, net.Node(0)))
 			}
 			check.Deciding(func() {
 				now := net.Get(ctx, classed.Name)

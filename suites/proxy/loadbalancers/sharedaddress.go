@@ -56,8 +56,8 @@ var _ = ginkgo.Describe("an ingress address of another family", func() {
 				return kit.ToClusterIP(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...)
 			}
 			net.Expect(ctx, "the Service gets a load balancer IP of the other IP family", append(served(svc), kit.EachWay(kit.ExposedAt(ingress), check.AnsweredByEach(pods...), kit.Outsiders(net)...)...)...)
-			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
-			net.Expect(ctx, "another Service is created", served(later)...)
+			later, pod := kit.Unrelated(ctx, net, "later")
+			net.Expect(ctx, "another Service is created", kit.ToClusterIP(later, check.AnsweredBy(pod), clients...)...)
 			kit.Announce(ctx, net, svc, addressInOtherFamily(ingress, ingressHost))
 			net.Expect(ctx, "only the load balancer IP of the other IP family remains", append(served(svc), kit.Once(kit.EachWay(kit.ExposedAt(ingress), check.NotBy(pods...), kit.Outsiders(net)...))...)...)
 		})
@@ -77,8 +77,9 @@ var _ = ginkgo.Describe("an external IP of another family", func() {
 			}
 			net.Expect(ctx, "a Service with an external IP of the other IP family is created",
 				append(paths(svc), kit.EachWay(kit.ExposedAt(external), check.AnsweredByEach(pods...), kit.Outsiders(net)...)...)...)
-			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("app"), kit.OnNodePorts()))
-			net.Expect(ctx, "another Service is created", paths(later)...)
+			later, pod := kit.Unrelated(ctx, net, "later", kit.OnNodePorts())
+			net.Expect(ctx, "another Service is created", append(
+				kit.ToClusterIP(later, check.AnsweredBy(pod), clients...), kit.Arrivals(net, 1, later, nil, check.AnsweredBy(pod))...)...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":["`+other.String()+`"]}}`)
 			net.Expect(ctx, "only the external IP of the other IP family remains", append(paths(svc),
 				kit.Once(kit.EachWay(kit.ExposedAt(external), check.NotBy(pods...), kit.Outsiders(net)...))...)...)

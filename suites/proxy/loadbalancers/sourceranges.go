@@ -19,14 +19,12 @@ func allAddressesCIDR(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, 0)
 
 var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Needs(spec.RoutedClient), check.Long(),
-		check.Aside(spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesExternalIPs),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := kit.Lopsided(ctx, net, "app")
 			inside := net.ClientPod(ctx, net.Node(2))
 			clients, own := kit.Neighbors(ctx, net, net.Node(0), all[0])
 			pod := kit.SingleAddress(kit.OwnAddress(ctx, net, inside, all[0]))
-			external := []netip.Addr{net.ExternalAddress()}
-			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.OnExternalIPs(external...), kit.SourceRanges(kit.SingleAddress(own[0]), pod)))
+			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.SourceRanges(kit.SingleAddress(own[0]), pod)))
 			a := []netip.Addr{net.ExternalAddress()}
 			kit.Announce(ctx, net, svc, a...)
 			each := check.AnsweredByEach(all...)
@@ -37,12 +35,35 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				kit.Calls(clients[0], a, each), kit.Calls(inside, a, each), kit.Calls(clients[1], a, kit.TurnedAway()), untouched)...)
 			net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"loadBalancerSourceRanges":[%q]}}`, kit.SingleAddress(own[1])))
 			net.Expect(ctx, "loadBalancerSourceRanges changes", slices.Concat(
-				kit.Calls(clients[0], a, kit.TurnedAway()), kit.Calls(clients[1], a, each), untouched,
-				check.About(spec.ProxyLoadBalancerSourceRangesInCluster, kit.Calls(inside, a, kit.TurnedAway())...),
-				check.About(spec.ProxyLoadBalancerSourceRangesExternalIPs, kit.Calls(clients[0], external, each)...))...)
+				kit.Calls(clients[0], a, kit.TurnedAway()), kit.Calls(clients[1], a, each), untouched)...)
 			net.Change(ctx, svc.Name, `{"spec":{"loadBalancerSourceRanges":null}}`)
 			net.Expect(ctx, "loadBalancerSourceRanges is removed", slices.Concat(
 				kit.Calls(clients[0], a, each), kit.Calls(inside, a, each), kit.Calls(clients[1], a, each), untouched)...)
+		})
+
+	// The range of these Services contains only the address of their load balancer, which no client has.
+	exposeToNobody := func(ctx context.Context, net *check.Network, options ...check.ServiceOption) netip.Addr {
+		a := net.ExternalAddress()
+		kit.Announce(ctx, net, net.Expose(ctx, kit.Exposed("app", append(options, kit.Balanced(), kit.SourceRanges(kit.SingleAddress(a)))...)), a)
+		return a
+	}
+
+	check.It(spec.ProxyLoadBalancerSourceRangesInCluster, "blocks a pod outside loadBalancerSourceRanges at the load balancer IP",
+		func(ctx context.Context, net *check.Network) {
+			net.Backends(ctx, "app", net.Node(0))
+			inside, a := net.ClientPod(ctx, net.Node(1)), exposeToNobody(ctx, net)
+			kit.Settled(ctx, net, inside)
+			net.Expect(ctx, "a load balancer IP is set on a Service with loadBalancerSourceRanges", kit.Calls(inside, []netip.Addr{a}, kit.TurnedAway())...)
+		})
+
+	check.It(spec.ProxyLoadBalancerSourceRangesExternalIPs, "does not restrict an external IP to loadBalancerSourceRanges",
+		check.Needs(spec.RoutedClient), check.Claiming(spec.FeatureExternalIPs),
+		func(ctx context.Context, net *check.Network) {
+			pods, external := net.Backends(ctx, "app", net.Node(0)), net.ExternalAddress()
+			exposeToNobody(ctx, net, kit.OnExternalIPs(external))
+			kit.Settled(ctx, net, check.Host(net.Node(0)))
+			net.Expect(ctx, "a Service with an external IP and loadBalancerSourceRanges is created",
+				kit.Calls(check.Outside(net.Node(0)), []netip.Addr{external}, check.AnsweredBy(pods...))...)
 		})
 
 	check.It(spec.ProxyLoadBalancerSourceRangesAdmit, "serves allowed clients, node ports and the cluster IP while loadBalancerSourceRanges is set, changed and removed",
@@ -73,7 +94,7 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				check.Must(err)
 				net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"loadBalancerSourceRanges":%s}}`, ranges))
 				// The cases hold before the change too, so wait until both nodes serve a newer Service.
-				caughtUp := kit.CaughtUp(ctx, net, pods[0], inside, check.Host(net.Node(0)))
+				caughtUp := kit.CaughtUp(ctx, net, inside, check.Host(net.Node(0)))
 				net.Expect(ctx, step.what, slices.Concat(step.cases, caughtUp)...)
 			}
 		})

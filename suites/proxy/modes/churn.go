@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/onsi/ginkgo/v2"
+	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -20,7 +21,7 @@ var _ = ginkgo.Describe("while backends change", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[:2]...))
 			callers := append(clients, check.Host(net.Node(1)))
 			net.Expect(ctx, "the Service is created", kit.ClusterIPCalls(svc, check.AnsweredByEach(pods[:2]...), callers...)...)
-			kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)), check.Host(net.Node(2)))
+			kit.Settled(ctx, net, check.Host(net.Node(0)), check.Host(net.Node(1)), check.Host(net.Node(2)))
 			// The removed pods keep running, so a connection that still reaches one of them gets a response and does not count as lost.
 			kit.Lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
 				for last := 2; last < len(pods); last++ { // add one pod and remove one, as in a rolling update
@@ -46,6 +47,31 @@ var _ = ginkgo.Describe("while backends change", func() {
 				slice = net.UpdateSlice(ctx, slice)
 				fresh := kit.ClusterIPCalls(svc, kit.ExactlyBy(3, listed...), clients[0], check.Host(net.Node(2)), clients[2])
 				net.Expect(ctx, fmt.Sprintf("the Service has %d endpoints", len(listed)), append(fresh, check.About(spec.ProxyBackendChangeLossless, kept...)...)...)
+			}
+		})
+
+	check.It(spec.ProxyBackendChangeLossless, "keeps established connections to an endpoint that becomes unready, or terminates and stops serving",
+		func(ctx context.Context, net *check.Network) {
+			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(1))
+			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnNodePorts())
+			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+			paths := func(want check.Want, connection string) []check.Case {
+				cases := kit.Connections(append(kit.ToClusterIP(svc, want, client, check.Host(net.Node(1))), kit.Arrivals(net, 1, svc, nil, want)...))
+				for i := range cases {
+					cases[i].Connection = connection
+				}
+				return cases
+			}
+			net.Expect(ctx, "the Service is created", paths(check.AnsweredBy(pods[0]), "")...)
+			kit.Settled(ctx, net, client)
+			held := kit.Once(paths(check.AnsweredBy(pods[0]), "held"))
+			net.ExpectNow(ctx, "connections are opened", held...)
+			for i, what := range []string{"an endpoint with open connections becomes unready", "an endpoint with open connections terminates and is not serving"} {
+				slice.Endpoints = net.Slice(svc, pods...).Endpoints
+				slice.Endpoints[0].Conditions = discoveryv1.EndpointConditions{Ready: new(false), Serving: new(false), Terminating: new(i == 1)}
+				slice = net.UpdateSlice(ctx, slice)
+				kit.Settled(ctx, net, client)
+				net.ExpectNow(ctx, what, held...)
 			}
 		})
 

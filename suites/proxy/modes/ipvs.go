@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 				net.Expect(ctx, "its endpoints change", paths(kit.ExactlyBy(3, now...))...)
 			}
 			net.Unexpose(ctx, svc.Name)
-			net.Expect(ctx, "the Service is deleted", append(kit.Once(paths(kit.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], client)...)...)
+			net.Expect(ctx, "the Service is deleted", append(kit.Once(paths(kit.NotBy(pods...))), kit.CaughtUp(ctx, net, client)...)...)
 		})
 
 	check.It(spec.ProxyIPVSBalances, "spreads traffic over all of a Service's endpoints, and no others, in ipvs mode",

@@ -46,7 +46,7 @@ func leastConnectionsCheckBody(scheduler string) check.TrafficBody {
 		_, from, pods, svc := setUpServiceWithIPVSScheduler(ctx, net, scheduler)
 		to := check.ServiceAddress(svc, kit.ExposedPort)
 		net.Expect(ctx, "the Service is created", check.Case{From: from, To: to, Want: check.AnsweredBy(pods...), Shots: 2})
-		kit.Settled(ctx, net, pods[0], from)
+		kit.Settled(ctx, net, from)
 		free := slices.Clone(pods)
 		for round := range 2 {
 			for i := range pods {

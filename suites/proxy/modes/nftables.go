@@ -68,15 +68,15 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 
 	check.It(spec.ProxyNftablesUnallocatedRangeAdded, "drops traffic to an unallocated IP in a newly added ServiceCIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
-			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0))
-			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...) // let the proxies finish starting: their initial full syncs would hide a missed ServiceCIDR event
+			client := net.ClientPod(ctx, net.Node(0))
+			kit.Settled(ctx, net, kit.Hosts(net)...) // let the proxies finish starting: their initial full syncs would hide a missed ServiceCIDR event
 			added := netip.MustParsePrefix("10.97.0.9/32")
 			if net.PrimaryFamily() == corev1.IPv6Protocol {
 				added = netip.MustParsePrefix("fd00:10:97::9/128")
 			}
 			net.AddServiceCIDR(ctx, added.String())
 			net.Expect(ctx, "a ServiceCIDR adds "+added.String(), kit.Once(kit.EachWay(netip.AddrPortFrom(added.Addr(), kit.ExposedPort), check.Dropped(),
-				clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))...)
+				client, check.Host(net.Node(1)), check.Outside(net.Node(2))))...)
 		})
 
 	check.It(spec.ProxyNftablesNodePortsPrimary, "serves node ports only on the primary node IP by default, and not on loopback, in nftables mode", check.OwnNodes(2), check.Claiming(spec.FeatureNodePort),

@@ -18,10 +18,9 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
-			watcher := net.Watcher(ctx, check.Host(node.Name))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			for i := range 20 { // many Services make it likely to catch a proxy that writes its rules before it has listed all Services
-				net.Expose(ctx, kit.Exposed(fmt.Sprintf("more-%d", i), kit.Selecting("app")))
+				kit.Unrelated(ctx, net, fmt.Sprintf("more-%d", i))
 			}
 			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)
 			paths := func(want check.Want) []check.Case {
@@ -30,22 +29,21 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			}
 			held := check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "held", Want: by}
 			net.Expect(ctx, "the Service is created", paths(each)...)
-			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
+			kit.Settled(ctx, net, check.Host(node.Name))
 			net.ExpectNow(ctx, "a connection is opened", held)
 
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			// Expect a response from any pod, not from every pod. ExpectNow makes only one attempt, in which a round-robin proxy may send
 			// all connections of a client to the same pod.
 			net.ExpectNow(ctx, "the proxy is stopped", append(paths(by), held)...)
-			late := net.Expose(ctx, kit.Exposed("late", kit.Selecting("app")))
+			late := kit.CaughtUp(ctx, net, check.Host(node.Name))
 			kit.EveryRequest(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				net.Expect(ctx, "the proxy is started", check.Case{From: watcher, To: check.ServiceAddress(late, kit.ExposedPort), Want: each})
+				net.Expect(ctx, "the proxy is started", late...)
 			}, kit.Connections(paths(by))...)
 			kit.EveryRequest(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
-				net.Expect(ctx, "the proxy is restarted", check.Case{From: watcher, To: check.ServiceAddress(later, kit.ExposedPort), Want: each})
+				net.Expect(ctx, "the proxy is restarted", kit.CaughtUp(ctx, net, check.Host(node.Name))...)
 			}, kit.Connections(paths(by))...)
 			net.ExpectNow(ctx, "the proxy has been restarted", append(paths(by), held)...)
 			net.Expect(ctx, "the proxy has been restarted", paths(each)...)
@@ -55,7 +53,6 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2), node.Name, node.Name), net.ClientPod(ctx, node.Name)
-			watcher := net.Watcher(ctx, check.Host(node.Name))
 			svc := kit.ExposeSelectorless(ctx, net, "app")
 			createSlicePerPod(ctx, net, svc, pods)
 			callers := []candidate.Client{client, check.Host(node.Name)}
@@ -64,14 +61,13 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 				held = append(held, check.Case{From: callers[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), Connection: fmt.Sprintf("held-%d", i), Want: check.AnsweredBy(pods...)})
 			}
 			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)
-			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
+			kit.Settled(ctx, net, check.Host(node.Name))
 			net.ExpectNow(ctx, "connections are opened", held...)
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			net.ExpectNow(ctx, "the proxy is stopped", held...)
 			for _, what := range []string{"started", "restarted"} {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), kit.Selecting("app")))
-				net.Expect(ctx, "the proxy is "+what, check.Case{From: watcher, To: check.ServiceAddress(marker, kit.ExposedPort), Want: check.AnsweredByEach(pods...)})
+				net.Expect(ctx, "the proxy is "+what, kit.CaughtUp(ctx, net, check.Host(node.Name))...)
 				net.ExpectNow(ctx, "the proxy has been "+what, held...)
 			}
 			net.Expect(ctx, "the proxy has been restarted", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)

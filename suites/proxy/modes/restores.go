@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 			s := createSwitchableServiceAndWait(ctx, net, "app", net.Node(0))
 			others, steady := createStableServices(ctx, net)
 			net.Expect(ctx, "Services are created", others...)
-			kit.Settled(ctx, net, s.pods[0], steady.From)
+			kit.Settled(ctx, net, steady.From)
 			kit.Unbroken(ctx, net, steady.To, steady.Want, func() { churnServices(ctx, net, s, 4) }, steady.From)
 			net.Expect(ctx, "other Services are created, updated and deleted", others...)
 		})

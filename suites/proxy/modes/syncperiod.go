@@ -39,7 +39,7 @@ func newIdleNode(ctx context.Context, net *check.Network) *idleNode {
 		kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)))
 	net.Expect(ctx, "the Service is created", trafficCases...)
 	begun := time.Now()
-	kit.Settled(ctx, net, pods[0], check.Host(node.Name))
+	kit.Settled(ctx, net, check.Host(node.Name))
 	if took := time.Since(begun); took > net.Patiently(ruleRepairTimeout/2) {
 		check.TooSlow("the machine is too slow: an ordinary change took %s to reach %s, but rules must be restored within %s", took, node.Name, net.Patiently(ruleRepairTimeout))
 	}

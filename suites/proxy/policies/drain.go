@@ -37,12 +37,12 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			to := netip.AddrPortFrom(kit.PrimaryOf(net, node), uint16(svc.Spec.Ports[0].NodePort))
 			fresh, held := check.Case{From: from, To: to, Want: by}, check.Case{From: from, To: to, Connection: "held", Want: by}
 			net.Expect(ctx, "a node is added", append(proxyHealthzCases(net, node, http.StatusOK), fresh)...)
-			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
+			kit.Settled(ctx, net, check.Host(node.Name))
 			net.ExpectNow(ctx, "a connection is opened", held)
 			check.Must(insist.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
 			draining := proxyHealthzCases(net, node, http.StatusServiceUnavailable)
 			if draining == nil { // the proxy has no /healthz, so wait until it serves a newer Service, which gives it time to see the taint
-				draining = kit.CaughtUp(ctx, net, pods[0], check.Host(node.Name))
+				draining = kit.CaughtUp(ctx, net, check.Host(node.Name))
 			}
 			net.Expect(ctx, "the node is about to be deleted", append(draining, fresh)...)
 			net.ExpectNow(ctx, "the node is being drained", held)

@@ -35,11 +35,12 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			program, number := kit.HostBackend(ctx, net, "program", net.Node(0))
 			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, number), check.Port("udp", corev1.ProtocolUDP, kit.ExposedPort, number))
 			plain := net.Expose(ctx, kit.Exposed("plain", kit.Selecting("program"), kit.OnNodePorts(), ports))
-			svc, addresses := kit.ExposeOutside(ctx, net, "program", ports, kit.ExternalLocal)
 			want := check.AnsweredBy(program)
 			// Test a Service without the Local policy first. If the endpoint is unreachable there too, the policy is not the cause.
 			reached := net.Expect(ctx, "a Service with a host-network endpoint is created", check.About(spec.ProxyNodePortReachable, kit.Arrivals(net, 0, plain, nil, want)...)...)
 			if reached[0] != nil {
+				net.Unexpose(ctx, plain.Name)
+				svc, addresses := kit.ExposeOutside(ctx, net, "program", ports, kit.ExternalLocal)
 				net.Expect(ctx, "a Service with externalTrafficPolicy Local selects the same endpoint", kit.Arrivals(net, 0, svc, addresses, want)...)
 			}
 		})

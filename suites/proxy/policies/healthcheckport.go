@@ -66,10 +66,10 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 
 	check.It(spec.ProxyHealthCheckPortCloses, "stops returning 200 on open healthCheckNodePort connections when the Service is deleted",
 		func(ctx context.Context, net *check.Network) {
-			pods, _, _ := kit.Lopsided(ctx, net, "app")
+			kit.Lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
 			// Let the proxies sync first. One may still listen on this port for an earlier, deleted Service, and closing that listener drops our connections.
-			kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)))
+			kit.Settled(ctx, net, check.Host(net.Node(0)), check.Host(net.Node(1)))
 			net.Expect(ctx, "the Service is created", healthCheckCases(net, svc, true, 2, 1)...)
 			asked := func(i int, want check.Want) check.Case {
 				c := kit.HealthAt(net, i, svc, want)
@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 				Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: int(port)}},
 			})
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal, onPort))
-			kit.Settled(ctx, net, pods[0], check.Host(node.Name)) // wait until the proxy has tried and failed to open the port
+			kit.Settled(ctx, net, check.Host(node.Name)) // wait until the proxy has tried and failed to open the port
 			cases := healthCheckCases(net, svc, true, 2, 1, 0)
 			cases[1] = kit.HealthAt(net, 1, svc, check.AnsweredBy(program))
 			net.Expect(ctx, "the Service is created", cases...)

@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("a node whose endpoints are all terminating", func() {
 
 			slice.Endpoints[0].Conditions = discoveryv1.EndpointConditions{Ready: new(false), Serving: new(true), Terminating: new(true)}
 			net.UpdateSlice(ctx, slice)
-			kit.Settled(ctx, net, pods[1], client)
+			kit.Settled(ctx, net, client)
 			holds := func(c check.Case) bool {
 				return c.Want.Met(net.Send(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: corev1.ProtocolTCP, Path: c.Path})[0])
 			}

@@ -27,7 +27,7 @@ func startRollingUpdate(ctx context.Context, net *check.Network, svc *corev1.Ser
 	r := &rollingUpdate{svc: svc, pods: pods, paths: net.WithinClaims(paths...)}
 	by := check.AnsweredBy(pods...)
 	net.Expect(ctx, "the Service is created", r.newConnectionCases(by)...)
-	kit.Settled(ctx, net, pods[0], check.Host(pods[0].Node), check.Host(pods[1].Node))
+	kit.Settled(ctx, net, check.Host(pods[0].Node), check.Host(pods[1].Node))
 	for _, c := range r.newConnectionCases(by) {
 		c.Connection = "held"
 		r.openConnections = append(r.openConnections, c)
@@ -77,7 +77,7 @@ func (r *rollingUpdate) replacePod(ctx context.Context, net *check.Network, i in
 			net.Remove(ctx, old)
 			kit.ExpectListed(ctx, net, r.svc, "the terminating pod has exited", r.pods...)
 			net.Expect(ctx, "the terminating pod has exited, then another Service is created",
-				append(r.newConnectionCases(current), kit.CaughtUp(ctx, net, next, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
+				append(r.newConnectionCases(current), kit.CaughtUp(ctx, net, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
 		}, r.newConnectionCases(current)...)
 	}, requirement)
 }

@@ -134,7 +134,7 @@ func (m *endpointStateServices) nodePortCases(net *check.Network, want check.Wan
 func (m *endpointStateServices) expectCasesAfterSync(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
 	ginkgo.GinkgoHelper()
 	// A case that expects no response would pass even before the proxies have seen these Services. So also wait until they serve a newer Service.
-	cases = append(cases, kit.CaughtUp(ctx, net, m.readyPod, client, check.Host(net.Node(0)))...)
+	cases = append(cases, kit.CaughtUp(ctx, net, client, check.Host(net.Node(0)))...)
 	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.stateSetFilter), cases...)
 }
 
@@ -186,7 +186,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.ExternalLocal)
 			last := check.AnsweredBy(pods[0])
 			net.Expect(ctx, "the Service is created", kit.Arrivals(net, 0, svc, addresses, last)...)
-			kit.Settled(ctx, net, pods[1], check.Host(net.Node(0)))
+			kit.Settled(ctx, net, check.Host(net.Node(0)))
 			kit.EveryRequest(ctx, net, func() {
 				net.Terminate(ctx, pods[0])
 				// Cluster IP traffic is not subject to the Local policy, so it moves to the other node's pod. That shows that the proxy has synced.
@@ -197,7 +197,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Remove(ctx, pods[0])
 			// Wait until the node has applied the removal. Before that, traffic gets no response merely because the pod is gone.
 			kit.ExpectListed(ctx, net, svc, "the last pod on a node has exited", pods[1])
-			kit.Settled(ctx, net, pods[1], check.Host(net.Node(0)))
+			kit.Settled(ctx, net, check.Host(net.Node(0)))
 			net.Expect(ctx, "the last pod on a node has exited", check.About(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 0, svc, addresses, check.Unanswered())...)...)
 		})
 
@@ -250,6 +250,28 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			When("all pods are terminating", Terminating(A1)).Then(traffic.Gets(EachOf(A0, A1))),
 		}})
 
+	a, b := TCP("a", 80, 8080), TCP("b", 81, 8080)
+	engine.Declare(engine.Row{ID: "proxy-terminating-cluster-used-4", Requirement: spec.ProxyTerminatingClusterUsed,
+		Title: "uses a terminating endpoint for a port that has no ready one, although another port has", Steps: Steps{
+			When("only the first of two ports has a ready endpoint",
+				Service("app", Ports(a, b)), Slice("app", 1, Ports(a), Endpoints(A0)), Slice("app", 2, Ports(b), Endpoints(A1.Draining()))).Then(
+				Pods(0).To(ClusterIP).Port(0).Gets(AnyOf(A0)), Pods(0).To(ClusterIP).Port(1).Gets(AnyOf(A1))),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-terminating-local-used-5", Requirement: spec.ProxyTerminatingLocalUsed,
+		Title: "keeps using a node's only endpoint with a Local traffic policy after it starts terminating", Steps: Steps{
+			When("the Service is created", Service("app", Endpoints(A0, A1), TypeNodePort, bothLocal)).Then(inside.And(outside).Gets(AnyOf(A0))),
+			When("a node's only endpoint starts terminating", Service("app", Endpoints(A0.Draining(), A1))).Then(inside.And(outside).Gets(AnyOf(A0))).SeenBy(Pods(0)),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-terminating-drains-3", Requirement: spec.ProxyTerminatingDrains,
+		Options: engine.Options{check.MayFail(spec.ProxyTerminatingAvoided)},
+		Title:   "serves external traffic from a node's only endpoint after it starts terminating with externalTrafficPolicy Local", Steps: Steps{
+			When("the Service is created", Service("app", Endpoints(A0, A1), Exposed, ExternalLocal)).Then(Outside(0).To(ExternalAddresses).Gets(AnyOf(A0))),
+			When("a node's only endpoint starts terminating", Service("app", Endpoints(A0.Draining(), A1))).Then(
+				Outside(0).To(ExternalAddresses).Gets(AnyOf(A0)), inside.Gets(AnyOf(A1)).About(spec.ProxyTerminatingAvoided)),
+		}})
+
 	engine.Declare(engine.Row{ID: "proxy-condition-unset-1", Requirement: spec.ProxyConditionUnset,
 		Title: "treats an endpoint's unset serving condition as true and unset terminating condition as false", Steps: Steps{
 			When("Services are created whose endpoints set only some of their conditions",
@@ -264,7 +286,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 		svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 		held := append(kit.Connections(kit.ToClusterIP(svc, check.AnsweredBy(pods...), clients...)), check.Case{From: kit.Arriving(net, 1), To: kit.OnNode(net, 1, svc), Want: check.AnsweredBy(pods...)})
 		net.Expect(ctx, "the Service is created", held...)
-		kit.Settled(ctx, net, pods[0], clients...)
+		kit.Settled(ctx, net, clients...)
 		for i := range held {
 			held[i].Connection = "held"
 		}
@@ -273,7 +295,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 		kit.ExpectSlices(ctx, net, svc, "the pod starts terminating", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(found, check.As("the EndpointSlices")).NotTo(ContainElement(HaveField("Endpoints", ContainElement(HaveField("Conditions.Ready", HaveValue(BeTrue()))))))
 		})
-		kit.Settled(ctx, net, net.Backends(ctx, "marker", net.Node(1))[0], clients...)
+		kit.Settled(ctx, net, clients...)
 		net.ExpectNow(ctx, "the only pod is terminating", held...)
 	})
 
@@ -298,7 +320,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				}
 			}
 			net.Expect(ctx, "the Service is created", fresh(check.AnsweredBy(first))...)
-			kit.Settled(ctx, net, first, kit.Hosts(net)...)
+			kit.Settled(ctx, net, kit.Hosts(net)...)
 			net.ExpectNow(ctx, "connections are opened", held(check.AnsweredBy(first))...)
 			second := net.Backends(ctx, "app", net.Node(2))[0]
 			net.Expect(ctx, "a second endpoint is added", fresh(check.AnsweredByEach(first, second))...)

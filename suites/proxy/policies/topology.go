@@ -125,6 +125,25 @@ var _ = ginkgo.Describe("topology hints", func() {
 				via(1).Of("app").And(via(0).Of("elsewhere")).Gets(EachOf(A0, A1))),
 		}})
 
+	// Hints choose among the endpoints that could serve the connection. One that could not must not keep a node from falling back.
+	a, b, nearby := TCP("a", 80, 8080), TCP("b", 81, 8080), Pods(0).To(ClusterIP)
+	for _, c := range []struct {
+		id, place, versions string
+		prefer              Setting
+		hinted              func(Backend, int) Backend
+	}{{"4", "zone", ">=1.31", PreferClose, Backend.ForZone}, {"5", "node", ">=1.34", PreferSameNode, Backend.ForNode}} {
+		near, far := c.hinted(A0, 0), c.hinted(A1, 1)
+		engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-" + c.id, Requirement: spec.ProxyTopologyHintsIncomplete,
+			Options: engine.Options{check.Versions(c.versions), check.MayFail(spec.ProxyTopologyHintsUsed)}, TwoZones: true,
+			Title: "falls back to other endpoints when that of the client's " + c.place + " is unready, terminating or lacks the port", Steps: Steps{
+				When("the preferred endpoint has only the first of two ports",
+					Service("app", c.prefer, Ports(a, b)), Slice("app", 1, Ports(a), Endpoints(near)), Slice("app", 2, Endpoints(far))).Then(
+					nearby.Port(0).Gets(AnyOf(A0)).About(spec.ProxyTopologyHintsUsed), nearby.Port(1).Gets(AnyOf(A1))),
+				When("the preferred endpoint becomes unready", Slice("app", 1, Endpoints(near.Unready()))).Then(nearby.Gets(AnyOf(A1))),
+				When("the preferred endpoint is terminating", Slice("app", 1, Endpoints(near.Draining()))).Then(nearby.Gets(AnyOf(A1))).SeenBy(Pods(0)),
+			}})
+	}
+
 	// The client is on node 2, which has no endpoint. Some proxies implement PreferSameNode from the endpoints' nodeName instead of the hints.
 	// On a node with an endpoint, those proxies would use only the local endpoint, and fail this check for a reason that another check covers.
 	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -54,13 +55,14 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{}).Name
 			others := kit.ToClusterIP(svc, check.AnsweredBy(pods...), slices.Concat(clients, kit.Hosts(net))...)
 			net.Expect(ctx, "a node is added", append(others, kit.ToClusterIP(svc, check.AnsweredBy(pods...), check.Host(node))...)...)
-			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...)
+			kit.Settled(ctx, net, kit.Hosts(net)...)
 			check.Must(net.OwnNodes().StopProxy(ctx, node))
 			check.Must(net.OwnNodes().Interfere(ctx, node, candidate.FlushRules))
 			net.ExpectNow(ctx, "the proxy on another node is stopped and its rules are flushed", others...)
 		})
 
 	check.It(spec.ProxyClusterIPAcrossNamespaces, "routes cluster IP traffic across namespaces and keeps Services of the same name separate",
+		check.MayFail(spec.ProxyEndpointRemoved),
 		func(ctx context.Context, net *check.Network) {
 			home, other := net.Namespace(), net.NewNamespace(ctx)
 			pods := make([]candidate.Pod, 2)
@@ -68,13 +70,19 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 				pods[i] = net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Namespace: []string{home, other}[i], Name: "backend"}, Node: net.Node(i)})
 			})
 			clients := []candidate.Client{net.ClientPod(ctx, net.Node(0)), check.FromPod(pods[0]), check.FromPod(pods[1]), check.Host(net.Node(2))}
-			var cases []check.Case
+			services, lists := make([]*corev1.Service, 2), make([]*discoveryv1.EndpointSlice, 2)
 			for i, ns := range []string{home, other} {
-				svc := kit.ExposeSelectorless(ctx, net, "app", check.InNamespace(ns))
-				net.CreateSlice(ctx, net.Slice(svc, pods[i]))
-				cases = append(cases, kit.ToClusterIP(svc, kit.OnlyBy(2, pods[i]), clients...)...)
+				services[i] = kit.ExposeSelectorless(ctx, net, "app", check.InNamespace(ns))
+				lists[i] = net.Slice(services[i], pods[i])
+				lists[i].Name = "app"
+				lists[i] = net.CreateSlice(ctx, lists[i])
 			}
-			net.Expect(ctx, "a Service of the same name is created in two namespaces", cases...)
+			served := func(i int) []check.Case { return kit.ToClusterIP(services[i], kit.OnlyBy(2, pods[i]), clients...) }
+			net.Expect(ctx, "a Service of the same name is created in two namespaces", append(served(0), served(1)...)...)
+			lists[0].Endpoints = nil
+			net.UpdateSlice(ctx, lists[0])
+			removed := check.About(spec.ProxyEndpointRemoved, kit.ToClusterIP(services[0], kit.NotBy(pods...), clients...)...)
+			net.Expect(ctx, "the endpoint is removed from one of two EndpointSlices that have the same name", append(removed, served(1)...)...)
 		})
 
 	engine.Declare(engine.Row{ID: "proxy-clusterip-spreads-1", Requirement: spec.ProxyClusterIPSpreads,

@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			callers := append(clients, check.Host(net.Node(0)))
 			primary := kit.ClusterIPCalls(svc, check.AnsweredByEach(pods...), callers...)
 			net.Expect(ctx, "a single-stack Service is created", primary...)
-			kit.Settled(ctx, net, pods[0], clients[0], clients[2])
+			kit.Settled(ctx, net, clients[0], clients[2])
 			kit.Unbroken(ctx, net, check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), func() {
 				both := net.Change(ctx, svc.Name, `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`)
 				secondary := kit.AtFamily(both, net.OtherFamily())

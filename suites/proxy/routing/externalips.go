@@ -15,12 +15,25 @@ import (
 )
 
 var _ = ginkgo.Describe("an external IP", func() {
-	engine.Declare(engine.Row{ID: "proxy-external-ip-reachable-1", Requirement: spec.ProxyExternalIPReachable, Options: engine.Options{check.Aside(spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod)},
+	engine.Declare(engine.Row{ID: "proxy-external-ip-reachable-1", Requirement: spec.ProxyExternalIPReachable,
 		Title: "routes traffic for an external IP to the Service's endpoints from every node", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), ExternalIPs(0, 1))).Then(
 				From(Outside(), Pods()).To(ExternalIP).And(Pods(0).To(ClusterIP)).Gets(EachOf(A0, A1))),
-			When("the Service is created").Then(Pods().To(ExternalIP).Gets(AnyOf(A0, A1)).About(spec.ProxyExternalIPFromPod)),
-			When("the Service is created").Then(Hosts().To(ExternalIP).Gets(AnyOf(A0, A1)).About(spec.ProxyExternalIPFromNode)),
+		}})
+
+	// The first step of these rows shows that the Service works, so that only the path can be at fault in the second.
+	created := When("the Service is created", Service("app", Selects(A0, A1), ExternalIPs(0))).Then(
+		Pods().To(ClusterIP).Gets(AnyOf(A0, A1)).About(spec.ProxyClusterIPReachable))
+	engine.Declare(engine.Row{ID: "proxy-external-ip-from-pod-1", Requirement: spec.ProxyExternalIPFromPod,
+		Options: engine.Options{check.MayFail(spec.ProxyClusterIPReachable)},
+		Title:   "routes traffic from pods for an external IP to the Service's endpoints", Steps: Steps{
+			created, When("the Service is created").Then(Pods().To(ExternalIP).Gets(AnyOf(A0, A1)).About(spec.ProxyExternalIPFromPod).Essential()),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-external-ip-from-node-1", Requirement: spec.ProxyExternalIPFromNode,
+		Options: engine.Options{check.MayFail(spec.ProxyClusterIPReachable)},
+		Title:   "routes traffic from nodes for an external IP to the Service's endpoints", Steps: Steps{
+			created, When("the Service is created").Then(Hosts().To(ExternalIP).Gets(AnyOf(A0, A1)).About(spec.ProxyExternalIPFromNode).Essential()),
 		}})
 
 	check.It(spec.ProxyExternalIPReachable, "serves only the IPs currently in externalIPs, and only on the Service's ports", check.Long(),
@@ -29,14 +42,14 @@ var _ = ginkgo.Describe("an external IP", func() {
 			one, two := net.ExternalAddress(), net.ExternalAddress()
 			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnExternalIPs(one))
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
+			other, otherPod := kit.Unrelated(ctx, net, "other", kit.OnNodePorts())
 			callers := append(kit.Outsiders(net), clients[2])
 			served := func(a netip.Addr) []check.Case {
 				return kit.EachWay(kit.ExposedAt(a), check.AnsweredBy(pods...), callers...)
 			}
 			silent := func(a netip.Addr, port uint16) []check.Case {
-				return kit.Once(kit.EachWay(netip.AddrPortFrom(a, port), check.NotBy(pods...), callers...))
+				return kit.Once(kit.EachWay(netip.AddrPortFrom(a, port), check.NotBy(append(pods, otherPod)...), callers...))
 			}
-			other := net.Expose(ctx, kit.Exposed("other", kit.Selecting("app"), kit.OnNodePorts()))
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				served(one), silent(one, kit.ExposedPort+1), silent(one, check.BackendPort), silent(one, uint16(other.Spec.Ports[0].NodePort)), silent(two, kit.ExposedPort))...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":["`+two.String()+`"]}}`)

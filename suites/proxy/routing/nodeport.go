@@ -45,6 +45,27 @@ var _ = ginkgo.Describe("a node port", func() {
 			When("an endpoint is replaced", Service("app", Endpoints(A1, A2))).Then(traffic.Gets(EachOf(A1, A2))),
 		}})
 
+	// No document says which Service gets the traffic while both have the address, so that is not tested.
+	check.It(spec.ProxyNodePortEveryNode, "serves a node port again after another Service had it, on that node's address, as an external IP and port",
+		check.Claiming(spec.FeatureExternalIPs), check.Disruptive("it uses the address of a node as an external IP"),
+		func(ctx context.Context, net *check.Network) {
+			pods := net.Backends(ctx, "app", net.Node(0))
+			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
+			to, served := kit.OnNode(net, 1, svc), check.AnsweredBy(pods...)
+			cases := []check.Case{{From: check.Outside(net.Node(1)), To: to, Want: served}, {From: net.ClientPod(ctx, net.Node(1)), To: to, Want: served}}
+			net.Expect(ctx, "the Service is created", cases...)
+			// Expose would make later cases count the node's address as an external IP.
+			rival := net.Create(ctx, check.Service("rival", kit.WithoutSelector(), kit.OnExternalIPs(to.Addr()),
+				check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, int32(to.Port()), check.BackendPort))))
+			if !rival.Accepted() {
+				check.LeaveUnjudged("", "the API server rejects the address of a node as an external IP: %s", rival)
+			}
+			kit.Settled(ctx, net, check.Host(net.Node(1)))
+			net.Unexpose(ctx, rival.Service.Name)
+			net.Expect(ctx, "another Service with that node port as its external IP and port is created and deleted",
+				append(cases, kit.CaughtUp(ctx, net, check.Host(net.Node(1)))...)...)
+		})
+
 	check.It(spec.ProxyNodePortLoopbackDeclared, "serves node ports on the loopback address, or does not, as declared",
 		func(ctx context.Context, net *check.Network) {
 			declared := net.Declared(spec.NodePortLoopback)
@@ -55,7 +76,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			loopback, served := kit.OnLoopback(uint16(svc.Spec.Ports[0].NodePort)), declared == "served"
 			if declared == "" { // without a declaration, expect every node to behave like the first one
-				kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)))
+				kit.Settled(ctx, net, check.Host(net.Node(0)))
 				first := net.Send(ctx, candidate.Probe{From: check.Host(net.Node(0)), To: loopback, Protocol: corev1.ProtocolTCP, Count: 3})[0]
 				served = !check.NotBy(pods...).Met(first)
 			}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -59,8 +60,23 @@ var _ = ginkgo.Describe("a port of a Service", func() {
 			{From: check.Outside(net.Node(2)), To: kit.OnNode(net, 2, svc), Connection: "kept", Want: check.AnsweredBy(pod)},
 		}
 		net.Expect(ctx, "a second Service is created", kept...)
-		net.Expect(ctx, "a third Service is created", append(kept, kit.CaughtUp(ctx, net, pod, check.Host(net.Node(0)))...)...)
+		net.Expect(ctx, "a third Service is created", append(kept, kit.CaughtUp(ctx, net, check.Host(net.Node(0)))...)...)
 	})
 	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectProtocolForwarded(ctx, net, corev1.ProtocolUDP) })
+	// Any response will do, because the records are not the proxy's concern.
+	check.It(spec.ProxyUDPForwarded, "forwards a pod's queries to the cluster DNS", check.Needs(spec.ClusterDNS), func(ctx context.Context, net *check.Network) {
+		responds := func(direct bool) bool {
+			answers, err := net.Plane().Resolve(ctx, []candidate.Question{{Name: "kubernetes.default.svc", Type: candidate.A, Direct: direct}})
+			check.Must(err)
+			return answers[0].Said != candidate.Unanswered
+		}
+		served := net.Poll(ctx, check.ConvergenceBound, func() bool { return responds(false) })
+		if !served && !responds(true) {
+			check.Abort("control: the cluster DNS does not respond at the IP of its pod either")
+		}
+		subject := check.As("queries to the cluster IP of the DNS Service").Expected("answered").Observed("not answered, although its pod answers at its own IP")
+		Expect(served, subject).To(BeTrue())
+	})
+
 	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectProtocolForwarded(ctx, net, corev1.ProtocolSCTP) })
 })

@@ -36,7 +36,7 @@ var _ = ginkgo.Describe("the label headless", func() {
 			}
 			net.Expect(ctx, "Services with and without the label are created", append(served(labeled), served(later)...)...)
 			net.Change(ctx, later.Name, `{"metadata":{"labels":{"`+corev1.IsHeadlessService+`":""}}}`)
-			kit.Settled(ctx, net, pods[0], callers...)
+			kit.Settled(ctx, net, callers...)
 			net.ExpectNow(ctx, "the label is set", served(later)...)
 			net.Change(ctx, labeled.Name, `{"metadata":{"labels":{"`+corev1.IsHeadlessService+`":null}}}`)
 			net.Expect(ctx, "the label is removed", served(labeled)...)

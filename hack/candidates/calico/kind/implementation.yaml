@@ -5,9 +5,8 @@ version: v3.32.1
 url: https://www.tigera.io/project-calico/
 contact: [https://github.com/service-conformance/conformance/issues]
 suites: [proxy]
-features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, ServiceDNS, UDP, DualStack, NodePort, ExternalIPs,
-  LoadBalancer, LoadBalancerSourceRanges, HealthCheckNodePort, SessionAffinity, TrafficPolicy, TrafficDistribution, ExternalName,
-  EndpointControllers, ServiceEnvironment]
+features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, UDP, DualStack, NodePort, ExternalIPs,
+  LoadBalancer, LoadBalancerSourceRanges, HealthCheckNodePort, SessionAffinity, TrafficPolicy, TrafficDistribution, ExternalName]
 declarations:
   affinity-scope: port
   affinity-timer: fixed

@@ -5,9 +5,8 @@ version: v1.20.2
 url: https://cilium.io
 contact: [https://github.com/service-conformance/conformance/issues]
 suites: [proxy]
-features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, ServiceDNS, TerminatingEndpoints, UDP, DualStack, NodePort, ExternalIPs,
-  LoadBalancer, LoadBalancerSourceRanges, HealthCheckNodePort, SessionAffinity, TrafficPolicy, TrafficDistribution, ExternalName,
-  EndpointControllers, ServiceEnvironment]
+features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, TerminatingEndpoints, UDP, DualStack, NodePort, ExternalIPs,
+  LoadBalancer, LoadBalancerSourceRanges, HealthCheckNodePort, SessionAffinity, TrafficPolicy, TrafficDistribution, ExternalName]
 declarations:
   affinity-scope: port
   affinity-timer: refreshed

@@ -70,8 +70,26 @@ var invalidValueChanges = slices.Concat(
 		invalidChange("loadBalancerClass", "a space in loadBalancerClass", spec.APILoadBalancerClassSyntax, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer, setLoadBalancerClass("a b")),
 		invalidChange("healthCheckNodePort", "a health check node port that it does not need", spec.APIHealthCheckNodePortUnneeded, not(hasHealthCheck), requestHealthCheck).withVerbs(Create),
 		invalidChange("ports.nodePort", "a node port on type ClusterIP", spec.APINodePortUnneeded, isClusterIP, addPort, requestNodePort).withVerbs(Create),
+
+		invalidDowngrade("ipFamilies", "its primary IP family twice", spec.APIIPFamiliesAtMostTwo, func(s *corev1.ServiceSpec) { s.IPFamilies[1] = s.IPFamilies[0] }),
+		invalidDowngrade("ipFamilies", "an unknown secondary IP family", spec.APIIPFamiliesValues, func(s *corev1.ServiceSpec) { s.IPFamilies[1] = "IPv5" }),
+		invalidDowngrade("clusterIPs", "a name as secondary cluster IP", spec.APIClusterIPsValues, func(s *corev1.ServiceSpec) { s.ClusterIPs[1] = "example.org" }),
+		invalidDowngrade("clusterIPs", "its primary cluster IP twice", spec.APIClusterIPsOnePerFamily,
+			func(s *corev1.ServiceSpec) { s.ClusterIPs[1] = s.ClusterIPs[0] }),
 	},
 )
+
+// invalidDowngrade returns an update to SingleStack with an invalid secondary entry, which a server may drop before it validates. The changes of the type
+// also drop fields, but the API reference says that they are wiped, so a server may accept any value in them.
+func invalidDowngrade(field, what string, id spec.ID, invalidate func(*corev1.ServiceSpec)) *Change {
+	return invalidChange(field, "SingleStack and "+what, id, allOf(hasClusterIP, isDualStack), setSingleStack, func(s *corev1.Service, e *Env) {
+		stored := e.Stored.Spec.DeepCopy()
+		if len(stored.ClusterIPs) == 2 && len(stored.IPFamilies) == 2 {
+			s.Spec.ClusterIP, s.Spec.ClusterIPs, s.Spec.IPFamilies = stored.ClusterIP, stored.ClusterIPs, stored.IPFamilies
+			invalidate(&s.Spec)
+		}
+	}).withVerbs(nonMergingVerbs...)
+}
 
 // invalidAllocationChanges request IPs, ports or other values that the Service cannot have. They are not sent as dry runs, which may skip allocation.
 // After the rejection, the Service must still hold its cluster IPs and node ports.

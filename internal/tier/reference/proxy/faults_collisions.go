@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -30,6 +31,31 @@ var collisionFaults = []faultEdit{
 			_, err := netip.ParseAddr(old.Spec.ClusterIP)
 			return err == nil && other.Spec.ClusterIP == old.Spec.ClusterIP && other.Name != old.Name && random.IntN(8) == 0
 		})(b)
+	}},
+	{fault.New("external-ip-takes-node-port", "A Service is unreachable after the deletion of another that had an external IP, and its node port as a port.",
+		spec.ProxyNodePortEveryNode), breakOtherServicesIf(func(old, next, other *corev1.Service) bool {
+		return next == nil && len(old.Spec.ExternalIPs) > 0 && len(old.Spec.Ports) > 0 &&
+			slices.ContainsFunc(other.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == old.Spec.Ports[0].Port })
+	})},
+	{fault.New("slice-names-collide", "Updates of an EndpointSlice are ignored while another namespace has one with the same name.",
+		spec.ProxyEndpointRemoved, spec.ProxyEndpointAdded), func(b *book) {
+		var seen map[types.UID]*discoveryv1.EndpointSlice
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
+			return func(o *Objects, services []*corev1.Service, now []*discoveryv1.EndpointSlice) {
+				uses, before := map[string]int{}, seen
+				for _, s := range now {
+					uses[s.Name]++
+				}
+				now, seen = slices.Clone(now), map[types.UID]*discoveryv1.EndpointSlice{}
+				for i, s := range now {
+					if old := before[s.UID]; old != nil && uses[s.Name] > 1 {
+						now[i] = old
+					}
+					seen[s.UID] = now[i]
+				}
+				right(o, services, now)
+			}
+		})
 	}},
 	{fault.New("node-ports-move-to-new-address", "When a running node gains an address, node ports stop answering on those that it had.",
 		spec.ProxyNodePortEveryNode), servesNodePortsOn.Wrapped(func(right func(*Node, netip.Addr) bool) func(*Node, netip.Addr) bool {

@@ -274,6 +274,15 @@ var hintFaults = []faultEdit{
 		}
 		return ready
 	})},
+	{fault.New("unready-endpoint-preferred", "An unready endpoint whose hint matches keeps a node from falling back to the ready ones.",
+		spec.ProxyTopologyHintsIncomplete), noFallbackIf(func(c *connection) []*Endpoint { return c.dest.port.endpoints(c.To.Addr().Is6()) })},
+	{fault.New("endpoint-of-other-port-preferred", "An endpoint of another port whose hint matches keeps a node from falling back to those that have the port.",
+		spec.ProxyTopologyHintsIncomplete), noFallbackIf(func(c *connection) (ready []*Endpoint) {
+		for _, sp := range c.dest.port.service.ports {
+			ready = append(ready, filterEndpoints(sp.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return e.Ready })...)
+		}
+		return ready
+	})},
 	{fault.New("node-hints-by-place", "If endpoints have node hints, those on the client's node are preferred regardless of the hint values.",
 		spec.ProxyTopologyHintsUsed), func(b *book) {
 		forNode := hintRules.Find(b, matchNodeHint).Do
@@ -289,6 +298,22 @@ var hintFaults = []faultEdit{
 			}
 		})
 	}},
+}
+
+// noFallbackIf makes a node use only endpoints with a matching hint, if one of those that the callback returns has such a hint.
+func noFallbackIf(considered func(*connection) []*Endpoint) func(*book) {
+	type policy = func(*connection, []*Endpoint) ([]*Endpoint, Answer)
+	return applyClusterPolicy.Wrapped(func(right policy) policy {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+			eligible, ifNone := right(c, all)
+			for _, kind := range hintRules.In(c.book) {
+				if len(c.endpointsWithMatchingHint(kind.Do, considered(c))) > 0 && c.allHaveHint(kind.Do, eligible) {
+					return c.endpointsWithMatchingHint(kind.Do, eligible), ifNone
+				}
+			}
+			return eligible, ifNone
+		}
+	})
 }
 
 func (n *Node) anyHasHint(kind hintRule, es []*Endpoint) bool {

@@ -120,6 +120,14 @@ func (n *Node) IsFirst(d Decision, ipv6 bool) bool {
 	return indexOfEndpoint(n.EndpointsOf(d, ipv6), d.To) == 0
 }
 
+// HasServingEndpoint reports whether any programmed Service has a serving endpoint at this address.
+func (n *Node) HasServingEndpoint(address netip.AddrPort) bool {
+	serves := func(e *Endpoint) bool { return e.Address == address && e.Serving }
+	return n.programmed == nil || slices.ContainsFunc(n.programmed.services, func(s *service) bool {
+		return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return slices.ContainsFunc(sp.endpoints(address.Addr().Is6()), serves) })
+	})
+}
+
 // EndpointsOf returns the currently programmed endpoints of the Service port that d forwards to.
 func (n *Node) EndpointsOf(d Decision, ipv6 bool) []*Endpoint {
 	if n.programmed == nil {

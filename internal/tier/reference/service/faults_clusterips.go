@@ -269,6 +269,13 @@ var ipFamilyFaults = []faultEdit{
 	{fault.New("ip-family-policy-ignored", "A second IP family or cluster IP is accepted with SingleStack.",
 		spec.APIClusterIPsPolicy, spec.APIIPFamiliesPolicy, spec.APIIPFamiliesSecondaryNeedsPolicy),
 		func(b *book) { familyChecks.Find(b, singleStackHasOneFamily).Off() }},
+	{fault.New("downgrade-not-validated", "An update to SingleStack drops the secondary IP family and cluster IP before they are validated.",
+		spec.APIIPFamiliesAtMostTwo, spec.APIIPFamiliesValues, spec.APIClusterIPsValues, spec.APIClusterIPsOnePerFamily),
+		changeBeforeFamilyDefaulting(func(_ *Rules, svc, old *corev1.Service) {
+			if s := &svc.Spec; old != nil && len(old.Spec.IPFamilies) == 2 && policyOf(svc) == corev1.IPFamilyPolicySingleStack {
+				s.ClusterIPs, s.IPFamilies = s.ClusterIPs[:min(1, len(s.ClusterIPs))], s.IPFamilies[:min(1, len(s.IPFamilies))]
+			}
+		})},
 	{fault.New("cluster-ip-other-family", "A cluster IP from an IP family that is not configured in the cluster is ignored.",
 		spec.APIClusterIPOutOfRange), familiesFollowAddresses.Wrapped(func(right inferFamiliesRule) inferFamiliesRule {
 		return func(r *Rules, svc *corev1.Service) field.ErrorList {
