@@ -74,8 +74,9 @@ func TestAnEntryCoversABrokenPathOnlyIfItNamesItsRequirement(t *testing.T) {
 
 func TestABrokenInvariantDoesNotTakeTheSettingsOfTheCheckThatSeesItFirst(t *testing.T) {
 	t.Parallel()
-	const fault, title = "node-port-ignored", "proxy-loadbalancer-local-2"
-	focus := []string{title, string(spec.APINodePortChosen)}
+	// Traffic checks request their node ports, so they see a dynamic allocation only if the server ignores the request.
+	const fault, title = "node-port-ignored,node-port-lower-band-first", "proxy-loadbalancer-local-2"
+	focus := []string{title, string(spec.AllocNodePortUpperBandFirst)}
 	r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--fault", fault, "--focus", focus[0], "--focus", focus[1])
 	var facts []bug.Facts
 	for _, c := range r.Checks {

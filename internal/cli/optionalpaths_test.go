@@ -23,8 +23,7 @@ func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 		{"pod-external-ips,host-external-ips", "proxy-every-way*: routes*", nil},
 		{"pod-external-ips,host-external-ips", generated, nil},
 		{"pod-external-ips,third-external-ip-unserved", generated, []spec.ID{spec.ProxyExternalIPReachable}},
-		// The check fails before it tests the two SHOULD requirements for pod and node clients, so those are inconclusive.
-		{"pod-external-ips,far-external-ip", reachable, []spec.ID{node, pod, spec.ProxyExternalIPReachable}},
+		{"pod-external-ips,far-external-ip", reachable, []spec.ID{spec.ProxyExternalIPReachable}},
 		// Pods reach the external IP of an ordinary Service here, but not with externalTrafficPolicy Local.
 		{"host-external-ips,local-pod-external-ip", "proxy-external-local-from-cluster: *", []spec.ID{pod}},
 	}) {
