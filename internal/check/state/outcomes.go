@@ -110,10 +110,12 @@ func (r *running) outcomeOf(id spec.ID, end result.Outcome) result.Outcome {
 	case end.State != verdict.Held && end.State != verdict.Violated:
 		return end
 	case gap >= 0:
-		return result.Outcome{State: verdict.LeftOut, Reason: r.untestedRequirements[gap].Code, Evidence: r.untestedRequirements[gap].Reason, TestedBy: r.untestedRequirements[gap].TestedBy}
+		return result.Outcome{State: verdict.LeftOut, Reason: r.untestedRequirements[gap].Code,
+			Evidence: r.untestedRequirements[gap].Reason, TestedBy: r.untestedRequirements[gap].TestedBy}
 	case r.stoppedEarly, end.State == verdict.Violated && !slices.Contains(r.passedRequirements, id):
 		if r.result.Failure == nil {
-			return result.Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.failures))}
+			return result.Outcome{State: verdict.Inconclusive,
+				Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.failures))}
 		}
 		return result.Outcome{State: verdict.NotReached}
 	case !r.hasAssertedAbout(id):

@@ -5,15 +5,14 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // expectAsDeclared asserts that the cases get no answer, and then that they are rejected or dropped as declared. An answer fails
-// the given requirement instead. The pod must be running on the first node.
-func expectAsDeclared(ctx context.Context, net *check.Network, declared string, requirement spec.ID, pod candidate.Pod, cases func(check.Want) []check.Case) {
+// the given requirement instead.
+func expectAsDeclared(ctx context.Context, net *check.Network, declared string, requirement spec.ID, cases func(check.Want) []check.Case) {
 	ginkgo.GinkgoHelper()
 	kit.Settled(ctx, net, check.Host(net.Node(1)))
 	unanswered := check.About(requirement, net.WithinClaims(cases(kit.TurnedAway())...)...)
@@ -40,9 +39,10 @@ var _ = ginkgo.Describe("traffic that reaches no endpoint", func() {
 		check.It(spec.ProxyRejectOrDropDeclared, "rejects or drops traffic "+c.what+", as declared", check.MayFail(c.requirement), check.Claiming(spec.Default().Get(c.requirement).Feature),
 			func(ctx context.Context, net *check.Network) {
 				declared := kit.NeedDeclared(net, c.declaration)
-				pod, client := net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(1))
+				net.Backends(ctx, "app", net.Node(0))
+				client := net.ClientPod(ctx, net.Node(1))
 				svc := net.Expose(ctx, kit.Exposed("app", c.service))
-				expectAsDeclared(ctx, net, declared, c.requirement, pod, func(want check.Want) []check.Case {
+				expectAsDeclared(ctx, net, declared, c.requirement, func(want check.Want) []check.Case {
 					return kit.EachWay(check.ServiceAddress(svc, c.port), want, client, check.Host(net.Node(1)))
 				})
 			})
@@ -52,8 +52,10 @@ var _ = ginkgo.Describe("traffic that reaches no endpoint", func() {
 		check.MayFail(spec.ProxyExternalLocalDrops), check.Claiming(spec.Default().Get(spec.ProxyExternalLocalDrops).Feature), check.Needs(spec.ExternalClient),
 		func(ctx context.Context, net *check.Network) {
 			declared := kit.NeedDeclared(net, spec.ExternalLocalWithoutEndpoints)
-			pod := net.Backends(ctx, "app", net.Node(0))[0]
+			net.Backends(ctx, "app", net.Node(0))
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.ExternalLocal)
-			expectAsDeclared(ctx, net, declared, spec.ProxyExternalLocalDrops, pod, func(want check.Want) []check.Case { return kit.Arrivals(net, 1, svc, addresses, want) })
+			expectAsDeclared(ctx, net, declared, spec.ProxyExternalLocalDrops, func(want check.Want) []check.Case {
+				return kit.Arrivals(net, 1, svc, addresses, want)
+			})
 		})
 })

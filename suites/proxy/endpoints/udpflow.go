@@ -62,7 +62,7 @@ func startFlowsWhenReachable(ctx context.Context, net *check.Network, what strin
 
 // awaitSyncKeepingFlowsAlive waits until the clients' nodes have applied all earlier changes. Meanwhile it keeps sending on the UDP flows,
 // because an idle flow would expire by itself, and hide a proxy that fails to remove it.
-func awaitSyncKeepingFlowsAlive(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
+func awaitSyncKeepingFlowsAlive(ctx context.Context, net *check.Network, clients []candidate.Client, flows func(check.Want) []check.Case) {
 	ginkgo.GinkgoHelper()
 	anything := check.Want{Text: "anything", Shots: 1, Met: func([]candidate.Outcome) bool { return true }}
 	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, clients...) }, flows(anything)...)
@@ -160,7 +160,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			startFlowsWhenReachable(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			slice.Endpoints = nil
 			net.UpdateSlice(ctx, slice) // the removed pod keeps running
-			awaitSyncKeepingFlowsAlive(ctx, net, pods[1], clients, steady)
+			awaitSyncKeepingFlowsAlive(ctx, net, clients, steady)
 			net.ExpectWithin(ctx, "its only endpoint is removed", staleFlowTimeout, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 
@@ -222,7 +222,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			}
 			startFlowsWhenReachable(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			net.Unexpose(ctx, svc.Name)
-			awaitSyncKeepingFlowsAlive(ctx, net, pods[1], clients, steady)
+			awaitSyncKeepingFlowsAlive(ctx, net, clients, steady)
 			net.ExpectWithin(ctx, "the Service is deleted", staleFlowTimeout, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 })
