@@ -135,7 +135,8 @@ func (r *signaledRun) expectNoLeftovers() {
 func (r *signaledRun) expectInterrupted(code int) {
 	r.t.Helper()
 	printedText := r.printedText.String()
-	if code != report.ExitUnknown || !strings.Contains(printedText, "conformance: interrupted by") || !strings.Contains(printedText, "verdict: inconclusive, the run was interrupted") {
+	if code != report.ExitUnknown || !strings.Contains(printedText, "conformance: interrupted by") ||
+		!strings.Contains(printedText, "verdict: inconclusive") || !strings.Contains(printedText, ", the run was interrupted") {
 		r.t.Errorf("exit code %d\n%s", code, printedText)
 	}
 	found, err := report.Open(r.reportDir())
