@@ -139,7 +139,7 @@ func TestADefectHasOnlyTheCommandsOfItsOwnScenario(t *testing.T) {
 func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	const known = "deviations:\n- requirement: proxy-loadbalancer-from-cluster\n  reason: Known.\n"
+	const known = "deviations:\n- requirement: proxy-loadbalancer-from-cluster\n  also: proxy-loadbalancer-reachable\n  reason: Known.\n"
 	for faults, want := range map[string]int{
 		"pod-far-balancer":                       report.ExitConformant,
 		"pod-far-balancer,outside-far-node-port": report.ExitNonConformant,
