@@ -97,7 +97,8 @@ func TestAJobFailsOnAnythingThatItsBaselineLacks(t *testing.T) {
 		for _, runListed := range []bool{false, true} {
 			job := jobWith(t, file, Selection{RunListed: runListed}, known, blocked, passed, c.more)
 			text, _ := mustUpdateBaseline(t, job, file)
-			if job.ExitCode() != c.want || (text != file) != (c.want != 0) || jobWith(t, text, Selection{}, known, blocked, passed, c.more).ExitCode() != 0 {
+			grows := c.want != 0 || name == "the SHOULD in another check" // that check is listed, so that later jobs skip it
+			if job.ExitCode() != c.want || (text != file) != grows || jobWith(t, text, Selection{}, known, blocked, passed, c.more).ExitCode() != 0 {
 				t.Errorf("%s, --run-listed=%t: exit code %d under\n%s\nand the update is\n%s", name, runListed, job.ExitCode(), file, text)
 			}
 			for _, render := range []func() ([]byte, error){job.JUnit, job.RequirementsJUnit} {

@@ -116,7 +116,8 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 		if got := verdictsAsJSON(Build(r.Run, r.results)); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
-		if got, _, _ := Baseline(BaselineOptions{}, Build(r.Run, r.results)); !bytes.Equal(got, listed) {
+		reasons := regexp.MustCompile(`(?m)^  reason: .*$`) // a reason is a title for people, which quotes the step
+		if got, _, _ := Baseline(BaselineOptions{}, Build(r.Run, r.results)); !bytes.Equal(reasons.ReplaceAll(got, nil), reasons.ReplaceAll(listed, nil)) {
 			t.Errorf("a baseline lists\n%s\nand listed\n%s", got, listed)
 		}
 	})
