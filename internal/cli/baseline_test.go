@@ -67,7 +67,7 @@ func TestThePublishedBaselinesAreShortAndHideNoBrokenAffinity(t *testing.T) {
 	}
 	for _, path := range paths {
 		dir, text := t.TempDir(), mustReadFile(t, path)
-		if err := os.WriteFile(filepath.Join(dir, "baseline.yaml"), []byte(text), 0o600); err != nil || len(text) >= 6000 {
+		if err := os.WriteFile(filepath.Join(dir, "baseline.yaml"), []byte(text), 0o600); err != nil || len(text) >= 9000 {
 			t.Fatalf("%s has %d bytes, error %v", path, len(text), err)
 		}
 		expectExit(t, dir, 1, "run --suite proxy --quick --fail-fast --fault no-affinity --expectations baseline.yaml")

@@ -144,6 +144,7 @@ func TestDocumentedCommandsWork(t *testing.T) {
 	t.Parallel()
 	needs := []string{"--tier", "--context", "--kubeconfig", "--implementation", "--sign", "--config"}
 	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // skip the plain `conformance run`, which make test already runs
+	mustWriteFile(t, filepath.Join(dir, "baseline.yaml"), "")          // the guide writes it from runs that need a cluster
 	for _, d := range documentedCommands(t) {
 		for _, call := range extractCommandCalls(t, d) {
 			text := strings.Join(call, " ")

@@ -38,5 +38,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 					kit.Once(kit.EachWay(kit.ExposedAt(a), check.NotBy(pods...), clients...)))...)
 			}
 			net.Expect(ctx, "a headless Service is created, and then others", cases...)
+			twin := net.Expose(ctx, kit.Exposed("twin", kit.Selecting("app")))
+			net.Expect(ctx, "an ordinary Service selects the same pods", kit.Once(kit.Connections(kit.ToClusterIP(twin, check.AnsweredBy(pods...), clients...)))...)
 		})
 })
