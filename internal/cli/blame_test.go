@@ -165,8 +165,8 @@ func TestAFaultFailsOnlyTheBehaviorThatItBreaks(t *testing.T) {
 		r, _ := runOnReference(t, "--seed", "1", "--fault", c.fault, "--focus", c.focus)
 		for _, b := range r.Behaviors() {
 			// Another behavior may fail too, if its row names the probable cause.
-			if failed := len(b.Failed) > 0 && (b.Name == c.behavior || len(b.BlockedBy) == 0); failed != (b.Name == c.behavior) ||
-				c.behavior == "" && r.ExitCode() != report.ExitConformant {
+			unexplained := slices.ContainsFunc(b.Failed, func(id spec.ID) bool { return b.Name == c.behavior || len(r.ByID()[id].BlockedBy) == 0 })
+			if unexplained != (b.Name == c.behavior) || c.behavior == "" && r.ExitCode() != report.ExitConformant {
 				t.Errorf("%s: exit code %d; %s %s", c.fault, r.ExitCode(), b.Name, b)
 			}
 		}
