@@ -76,8 +76,7 @@ func TestABrokenInvariantDoesNotTakeTheSettingsOfTheCheckThatSeesItFirst(t *test
 	t.Parallel()
 	// Traffic checks request their node ports, so they see a dynamic allocation only if the server ignores the request.
 	const fault, title = "node-port-ignored,node-port-lower-band-first", "proxy-loadbalancer-local-2"
-	focus := []string{title, string(spec.AllocNodePortUpperBandFirst)}
-	r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--fault", fault, "--focus", focus[0], "--focus", focus[1])
+	r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--fault", fault, "--focus", title)
 	var facts []bug.Facts
 	for _, c := range r.Checks {
 		for _, o := range c.Outcomes {
