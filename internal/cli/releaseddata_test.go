@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -129,10 +130,13 @@ func findLostValues(at string, stored, opened any) (lost []string) {
 func TestReleasedBundlesOfTheGitHistoryVerify(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
+	if _, err := os.Stat("../../.git"); err != nil {
+		t.Skip("this is no git checkout:", err)
+	}
 	changes, err := exec.CommandContext(t.Context(), "git", "log", "--format=", "--raw", "--no-abbrev", "--no-renames", "--diff-filter=AM",
 		"--", ":/reports/*.tar.gz").Output()
 	if err != nil {
-		t.Skip("this is no git checkout:", err)
+		t.Fatal("git log:", err)
 	}
 	seen := map[string]bool{}
 	for line := range strings.Lines(string(changes)) {
