@@ -33,6 +33,7 @@ type selftestFlags struct {
 	faults              []string
 	disabledFeatures    []string
 	declarations        []string
+	profiles            []string
 	reportDir           string
 	scorecardFile       string
 	listFaults          bool
@@ -51,7 +52,7 @@ func newSelftest() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "selftest",
 		Short: "verify that the checks detect injected faults, and print a scorecard",
-		Long: `Inject faults (deliberate bugs) into the reference implementation, and check six laws:
+		Long: `Inject faults (deliberate bugs) into the reference implementation, and check seven laws:
 
   1. A fault that breaks a MUST exits 1, also with the capabilities of real clusters, unless it is known to escape there.
   2. A fault that breaks none exits 0.
@@ -59,6 +60,7 @@ func newSelftest() *cobra.Command {
   4. A fault fails the rows of the behaviors that it breaks or needs, and no other. This must hold for 95% of them.
   5. No check panics.
   6. A proxy fault also exits 1 in a proxy that is not kube-proxy and declares nothing, unless a document allows that behavior.
+  7. A profile passes when it is claimed alone, and each of its MUSTs then catches faults or is reported as not tested.
 
 Laws 1 and 6 cover every fault. They start with the check that is stored for each, and search only if that misses.
 The other laws run on a sample, or whole with --shard. A shard also disables optional features, which must cause no unrelated
@@ -77,13 +79,14 @@ failure, and lists the faults that each declared value hides.
 	cmd.Flags().StringSliceVar(&f.disabledFeatures, "without", nil, "optional features to disable")
 	cmd.Flags().StringSliceVar(&f.lackingCapabilities, "lacking", nil, lackingFlagHelp)
 	cmd.Flags().StringSliceVar(&f.declarations, "declaration", nil, "declarations whose values to try")
+	cmd.Flags().StringSliceVar(&f.profiles, "profile", nil, "profiles to claim alone, one at a time")
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "check only law 1, and only with all capabilities; with --complete, only that every check can fail")
 	cmd.Flags().BoolVar(&f.findFaultPerCheck, "complete", false, "also find a fault that makes each check fail, and name the checks that have none")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the catches and the results of --complete that this binary wrote to the selftest.json of --report-dir")
 	cmd.Flags().StringVar(&f.scorecardFile, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
 	cmd.Flags().StringVar(&f.cheapestChecksFile, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
-	cmd.Flags().IntVar(&f.faultSampleSize, "sample", 5, "number of faults for law 2, for laws 3 and 4, for law 5, and that --complete runs against every check")
+	cmd.Flags().IntVar(&f.faultSampleSize, "sample", 5, "number of faults for law 2, for laws 3 and 4, for law 5 and for --complete, and of profiles for law 7")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed of the sample and of the second faults")
 	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
 	cmd.Flags().BoolVar(&f.listFaults, "list", false, "list the faults with the requirements that they break, and exit")
@@ -203,13 +206,13 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool
 	case f.cheapestChecksFile != "" && (f.quick || f.resume || f.shard != "" || len(f.lackingCapabilities) > 0 || len(o.Faults) == 0):
 		return usage("--write-table needs every setup; of the flags that select, it accepts only --fault")
 	case f.shard != "" && (!fullTest || f.quick && !f.findFaultPerCheck || f.scorecardFile != ""):
-		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking and --declaration")
+		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking, --profile and --declaration")
 	case f.shard != "":
 		var s environment.Shard
 		if _, err := fmt.Sscanf(f.shard+"\n", "%d/%d\n", &s.Index, &s.Of); err != nil || s.Index < 1 || s.Index > s.Of {
 			return usage("--shard %q: use the form 1/8", f.shard)
 		}
-		o.CanFail = itemsOfShard(o.CanFail, s)
+		o.CanFail, o.Profiles = itemsOfShard(o.CanFail, s), itemsOfShard(spec.Default().Profiles(), s)
 		o.Faults, o.Without, o.Declarations = itemsOfShard(o.Faults, s), itemsOfShard(absent.Names(), s), itemsOfShard(slices.Sorted(maps.Keys(spec.Declarables)), s)
 	case fullTest && !f.quick || f.cheapestChecksFile != "":
 		o.Setups = selftest.Setups()
@@ -218,7 +221,7 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool
 		o.Audited = selftest.Shuffled(o.Faults, f.seed)[:min(f.faultSampleSize, len(o.Faults))]
 	}
 	if f.findFaultPerCheck && f.quick && fullTest {
-		o.Faults, o.Without, o.Declarations = nil, nil, nil
+		o.Faults, o.Without, o.Declarations, o.Profiles = nil, nil, nil, nil
 	}
 	if f.quick || f.cheapestChecksFile != "" {
 		return nil
@@ -229,6 +232,7 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool
 		o.OnAnotherProxy = selftest.OfAnyProxy(o.Faults)
 	}
 	if fullTest && f.shard == "" {
+		o.Profiles = selftest.Shuffled(spec.Default().Profiles(), f.seed)[:min(f.faultSampleSize, len(spec.Default().Profiles()))]
 		o.Swept = o.Swept[:min(f.faultSampleSize, len(o.Swept))]
 		o.Lenient, o.Strict = o.Lenient[:min(f.faultSampleSize, len(o.Lenient))], o.Strict[:min(f.faultSampleSize, len(o.Strict))]
 	}
@@ -248,7 +252,7 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		Worker: []string{program, "selftest", "worker"}, Parallel: f.parallel, Seed: f.seed, Sharded: f.shard != "",
 		Lacks: spec.Lacking(f.lackingCapabilities), Without: f.disabledFeatures, Complete: f.findFaultPerCheck, Search: f.findFaultPerCheck || f.cheapestChecksFile != "",
 	}
-	all := len(f.faults)+len(f.disabledFeatures)+len(f.lackingCapabilities)+len(f.declarations) == 0
+	all := len(f.faults)+len(f.disabledFeatures)+len(f.lackingCapabilities)+len(f.declarations)+len(f.profiles) == 0
 	if all {
 		o.Faults = fault.All()
 	}
@@ -268,6 +272,11 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 			return nil, usage("--declaration: unknown declaration %q; must be one of %v", name, declarables)
 		}
 	}
+	for _, name := range f.profiles {
+		if o.Profiles = append(o.Profiles, spec.Profile(name)); !slices.Contains(spec.Default().Profiles(), spec.Profile(name)) {
+			return nil, usage("--profile: unknown profile %q; must be one of %v", name, spec.Default().Profiles())
+		}
+	}
 	set, err := parseFaults(f.faults)
 	if err != nil {
 		return nil, err
@@ -285,10 +294,10 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		return nil, usage("--complete and --without cannot be used together")
 	}
 	if f.resume && (f.quick && !f.findFaultPerCheck || !all) {
-		return nil, usage("--resume continues a default or --complete self-test; remove --quick, --fault, --without, --lacking and --declaration")
+		return nil, usage("--resume continues a default or --complete self-test; remove --quick, --fault, --without, --lacking, --profile and --declaration")
 	}
 	if f.scorecardFile != "" && (f.quick || !all) {
-		return nil, usage("--write requires a full self-test; remove --quick, --fault, --without and --declaration")
+		return nil, usage("--write requires a full self-test; remove --quick, --fault, --without, --profile and --declaration")
 	}
 	if f.parallel < 1 {
 		return nil, usage("--parallel %d: must be positive", f.parallel)

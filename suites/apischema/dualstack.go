@@ -15,6 +15,17 @@ import (
 // dualStackPolicies are the policies that give a Service both IP families on a dual-stack cluster.
 var dualStackPolicies = []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack}
 
+// arrangeSingleStack creates the Service to upgrade. If it already had two cluster IPs, an upgrade that does nothing would pass.
+func arrangeSingleStack(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) *corev1.Service {
+	ginkgo.GinkgoHelper()
+	stored := cp.Arrange(ctx, svc)
+	check.Probing(spec.APISingleStack, func() { Expect(check.Field(stored, "spec.clusterIPs")).To(HaveLen(1)) })
+	if len(stored.Spec.ClusterIPs) != 1 {
+		check.FailWith(false)
+	}
+	return stored
+}
+
 // These checks do not test that other Services cannot get the cluster IP that the upgrade adds. The checks in package allocation do.
 var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	for _, c := range dualStackClusters {
@@ -24,7 +35,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
 					for first, second := range sortedByKey(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 						name := cp.Name("a")
-						before := cp.Arrange(ctx, check.Service(name, check.WithFamilies(first)))
+						before := arrangeSingleStack(ctx, cp, check.Service(name, check.WithFamilies(first)))
 						Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(policy))).To(check.BeAccepted())
 						after := getStoredService(ctx, cp, name)
 						expectIPFamilyPolicy(after, policy)
@@ -36,7 +47,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	}
 
 	check.It(spec.APIDualStackUpgrade, "upgrades a Service to dual-stack when the update lists both ipFamilies", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		before := cp.Arrange(ctx, check.Service("a"))
+		before := arrangeSingleStack(ctx, cp, check.Service("a"))
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"RequireDualStack","ipFamilies":%s}}`, ipFamiliesJSON(p, o))
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
@@ -46,7 +57,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	})
 
 	check.It(spec.APIDualStackUpgrade, "assigns the requested secondary cluster IP on an upgrade to dual-stack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		before := cp.Arrange(ctx, check.Service("a"))
+		before := arrangeSingleStack(ctx, cp, check.Service("a"))
 		var ips []string
 		var a check.Response
 		for range 20 { // a concurrent check may take the address first

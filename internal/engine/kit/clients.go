@@ -127,6 +127,19 @@ func ExactlyBy(n int, pods ...candidate.Pod) check.Want {
 	return want
 }
 
+// UnsharedBackends starts a pod on each node that listens on a TCP port that no other check may use, and returns the Service port for it. Pods
+// come from a pool, so on the usual port one can still be the backend of a node port that the proxy has leaked, which hides or causes bugs.
+func UnsharedBackends(ctx context.Context, net *check.Network, app string, port int, nodes ...string) ([]candidate.Pod, check.ServiceOption) {
+	ginkgo.GinkgoHelper()
+	pods := make([]candidate.Pod, len(nodes))
+	for i, node := range nodes {
+		pods[i] = net.Start(ctx, candidate.Pod{
+			Node: node, Labels: map[string]string{"app": app}, Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: port}},
+		})
+	}
+	return pods, check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, ExposedPort, port))
+}
+
 // ExposeSelectorless creates a Service with TCP and UDP port 80, and no selector. The caller must create the Service's EndpointSlices.
 func ExposeSelectorless(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
 	ginkgo.GinkgoHelper()

@@ -38,10 +38,13 @@ func (w *way) isVague() bool {
 // speaksForItself reports whether the settings, the step and the wrong result describe the failure without the check's title. Traffic that
 // is not answered would read as an outage, which it is only if the requirement is about reaching the address at all.
 func (w *way) speaksForItself() bool {
-	worded := subjectOf(w.Requirement).Results[w.observed] != ""
+	own := subjectOf(w.Requirement).Results
+	worded := own[w.observed] != "" || w.isVague() && own["other"] != "" && (w.isComplete() || w.hasInformativeStep())
 	switch {
 	case worded && w.isComplete():
 		return true
+	case w.hasInformativeStep() && (w.observed == bug.NoAnswer || worded || w.isChanged() && words().Results[w.observed] != ""):
+		return true // the negated title could claim the opposite of what the step showed
 	case w.observed == bug.NoAnswer:
 		return worded && !w.sometimes
 	}
@@ -129,9 +132,13 @@ func updatesIn(step string) (updates []string) {
 	return updates
 }
 
+func (w *way) hasInformativeStep() bool {
+	return !w.generated && w.step != "" && !uninformativeStepPattern.MatchString(w.step)
+}
+
 // event words what happened before the failure, or the state that the Service was in.
 func (w *way) event() string {
-	if !w.generated && w.step != "" && !uninformativeStepPattern.MatchString(w.step) {
+	if w.hasInformativeStep() {
 		if rest, ok := strings.CutPrefix(w.step, "its "); ok {
 			return "a Service's " + rest
 		}

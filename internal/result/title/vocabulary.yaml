@@ -145,7 +145,15 @@ requirements:
 - {ids: [proxy-policies-independent, proxy-terminating-local-used], services: [*local]}
 - ids: [proxy-health-check-local-endpoints, proxy-terminating-health-check-fails]
   results: {http-200: the health check node port returns 200 instead of 503, http-503: the health check node port returns 503 instead of 200}
-- {ids: [proxy-health-check-per-family], services: [[externalTrafficPolicy=Local], [to=healthCheckNodePort], [dualStack=true]]}
+- ids: [proxy-health-check-per-family]
+  services: [[externalTrafficPolicy=Local], [to=healthCheckNodePort], [dualStack=true]]
+  complete: true
+  results: {http-200: a node passes the health check of one IP family although its only endpoints are of the other}
+- {ids: [proxy-health-check-response], complete: true, results: {http-200: the response to a health check has the wrong number of local endpoints}}
+- {ids: [proxy-health-check-port-retried], complete: true, results: {no-answer: the health check node port does not open if another process held the port at first}}
+- ids: [proxy-endpoint-port-name-matched]
+  complete: true
+  results: {answered-by-wrong-endpoint: "{clients} also reach endpoints whose EndpointSlice port does not have the name of the Service port"}
 - {ids: [proxy-traffic-distribution-local-first], services: [[hints=set], *local]}
 - ids: [proxy-traffic-distribution-same-node]
   services: &same-node [[trafficDistribution=PreferSameNode]]

@@ -16,13 +16,13 @@ func declarationsOf(names []string) []harness.Declaration {
 	return slices.DeleteFunc(slices.Clone(harness.All()), func(d harness.Declaration) bool { return !slices.Contains(names, d.Name) })
 }
 
-func TestEachListedCheckExistsAndNeedsNoNodeOfItsOwn(t *testing.T) {
+func TestEachListedCheckExistsAndFitsTheCluster(t *testing.T) {
 	unseen := slices.Concat(listed().Smoke, listed().Quick)
 	for _, d := range declarationsOf(Checks()) {
 		i := slices.Index(unseen, checkid.Of(d.Name))
 		unseen = slices.Delete(unseen, i, i+1)
-		if d.OwnNodes() > 0 {
-			t.Errorf("%s needs a node of its own, which the cluster of the fast runs lacks", checkid.Of(d.Name))
+		if canUseWorker := d.AloneUnless == spec.OwnNodes; d.OwnNodes() > 0 && (!canUseWorker || slices.Contains(SmokeChecks(), d.Name)) {
+			t.Errorf("%s needs a node of its own; only --quick may stop a proxy, and only where a worker will do", checkid.Of(d.Name))
 		}
 	}
 	if len(unseen) > 0 {

@@ -82,6 +82,7 @@ func (c *Card) Summary() (text string, passed bool) {
 	law(4, minExactBehaviorPercent, "faults fail exactly their rows (law 4)")
 	law(5, 100, "runs with faults have no panic (law 5)")
 	law(6, 100, "faults caught in another proxy that declares nothing (law 6)")
+	law(7, 100, "faults caught with their profile claimed alone (law 7)")
 	add(len(filter(c.Ablations, func(a Ablation) bool { return a.Problem == "" })), len(c.Ablations), 100, "features isolated")
 	add(len(filter(c.Declared, func(v DeclaredValue) bool { return v.Problem == "" })), len(c.Declared), 100, "declared values keep a test")
 	add(len(c.FailsWith), len(c.FailsWith)+len(c.NeverFailed), 100, "checks fail with some fault")

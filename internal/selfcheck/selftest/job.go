@@ -19,6 +19,8 @@ type job struct {
 	Without []string `json:"without,omitempty"`
 	// Features are the claimed features. Empty means all.
 	Features []string `json:"features,omitempty"`
+	// Profiles are the claimed profiles. Empty means all.
+	Profiles []spec.Profile `json:"profiles,omitempty"`
 	// Lacks lists the capabilities to remove from the reference implementation's data plane.
 	Lacks []spec.Capability `json:"lacks,omitempty"`
 	// Behaviors overrides what the reference does where the specification leaves a choice, such as rejecting or dropping traffic to an unused port. Declared

@@ -24,10 +24,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
-// Trial is the result of testing one rule of the self-test (laws 2 to 6 in the package comment) with one injected fault or a pair of faults.
+// Trial is the result of testing one rule of the self-test (laws 2 to 7 in the package comment) with one injected fault or a pair of faults.
 type Trial struct {
 	Law    int      `json:"law"`
 	Faults []string `json:"faults"`
+	// Profile, if set, is the only one that was claimed.
+	Profile spec.Profile `json:"profile,omitempty"`
 	// Exempt, if set, explains why the law does not apply to these faults.
 	Exempt  string `json:"exempt,omitempty"`
 	Problem string `json:"problem,omitempty"`
@@ -73,7 +75,8 @@ func (s *session) recordTrial(ctx context.Context, t Trial) {
 	} else if t.Exempt != "" {
 		result = "exempt: " + t.Exempt
 	}
-	s.recordResult(ctx, fmt.Sprintf("law %d       %-44s %s", t.Law, strings.Join(t.Faults, ","), result), func(c *Card) { c.Trials = append(c.Trials, t) })
+	subject := strings.TrimSpace(string(t.Profile) + " " + strings.Join(t.Faults, ","))
+	s.recordResult(ctx, fmt.Sprintf("law %d       %-44s %s", t.Law, subject, result), func(c *Card) { c.Trials = append(c.Trials, t) })
 }
 
 // faultsThatBlockSetup lists, with reasons, the faults that break no MUST requirement but make the setup of some MUST checks fail. Their runs may be

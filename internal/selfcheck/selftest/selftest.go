@@ -1,4 +1,4 @@
-// Package selftest tests the checks by injecting deliberate bugs (faults) into the reference implementation. It enforces six rules, called laws:
+// Package selftest tests the checks by injecting deliberate bugs (faults) into the reference implementation. It enforces seven rules, called laws:
 //
 //  1. A run with a fault that breaks a MUST exits 1.
 //  2. A run with a fault that breaks no MUST exits 0.
@@ -6,6 +6,7 @@
 //  4. The summary of a run shows as failed the behaviors (sixbehaviors.Behavior) that its fault breaks or depends on, and no others.
 //  5. No check panics, whatever the faults.
 //  6. Law 1 also holds for a proxy that is not kube-proxy and declares nothing, unless a document allows what the fault does.
+//  7. Each profile passes when it is claimed alone, and each of its MUSTs then catches faults or is reported as not tested.
 //
 // A complete self-test also requires that every check fails with some fault. Start at Run.
 package selftest
@@ -51,6 +52,8 @@ type Options struct {
 	Swept []*fault.Fault
 	// OnAnotherProxy lists the faults to inject into a proxy that is not kube-proxy and declares nothing (law 6).
 	OnAnotherProxy []*fault.Fault
+	// Profiles lists the profiles to claim alone, one at a time (law 7).
+	Profiles []spec.Profile
 	// Without lists the features to disable in the reference, one at a time.
 	Without []string
 	// Lacks lists spec.DataPlaneCapabilities to remove from the reference, to imitate a cluster without them.
@@ -112,6 +115,7 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 		func() { forEachConcurrently(o.Declarations, func(d spec.Declarable) { s.testDeclaredValues(ctx, d) }) },
 		func() { forEachConcurrently(o.Audited, func(f *fault.Fault) { s.verifyUnaffectedChecksPass(ctx, f) }) },
 		func() { s.testAnotherProxy(ctx) },
+		func() { forEachConcurrently(o.Profiles, func(p spec.Profile) { s.testProfileAlone(ctx, p) }) },
 		func() { s.verifyChecksCanFail(ctx) },
 	}, func(part func()) { part() })
 	s.card.sortAndCountResults(&o)

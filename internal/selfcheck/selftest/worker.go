@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogue/buildversion"
 	"github.com/service-conformance/conformance/internal/model/consulted"
+	"github.com/service-conformance/conformance/internal/report"
 	"github.com/service-conformance/conformance/internal/result"
 	"github.com/service-conformance/conformance/internal/run/runner"
 	"github.com/service-conformance/conformance/internal/tier/reference"
@@ -75,7 +76,7 @@ func prepareJob(j *job) (*runningJob, error) {
 	}
 	var c candidate.Candidate
 	o := reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Behaviors: j.Behaviors, Apart: true, Seed: seed}
-	selection := runner.Selection{Features: j.Features, Slow: j.Slow}
+	selection := runner.Selection{Features: j.Features, Profiles: j.Profiles, Slow: j.Slow}
 	switch {
 	case j.Setup != nil:
 		selection = j.Setup.selection()
@@ -89,6 +90,9 @@ func prepareJob(j *job) (*runningJob, error) {
 		return nil, err
 	}
 	w.Run.Candidate = c.Describe()
+	if len(j.Profiles) > 0 {
+		w.Run.Selection = &report.Selection{Profiles: j.Profiles, Slow: j.Slow}
+	}
 	if j.Setup != nil {
 		w.Run, err = j.Setup.runMetadata(w.Run.Candidate)
 	} else if j.Baseline != nil {

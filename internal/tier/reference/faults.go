@@ -277,6 +277,11 @@ var packetFaults = []faultEdit{
 		isUDPSocketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.Mapped })
 		abortsPinnedSocket.In(b).Off()
 	}},
+	{fault.New("ipv6-udp-socket-pinned-silently", "A connected UDP socket keeps sending to the IPv6 address of a deleted Pod, and gets no error.",
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
+		isUDPSocketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.To.Addr().Is6() && !p.Unconnected && p.From.Gateway == "" })
+		abortsPinnedSocket.In(b).Off()
+	}},
 	{fault.New("last-use-of-backend-cuts-connections",
 		"Established connections to an endpoint break when it stops serving, unless another Service has it as a serving endpoint.",
 		spec.ProxyBackendChangeLossless), keepsConnection.Replaced(func(f *flow, _ bool) bool {

@@ -227,7 +227,10 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 		return candidate.Outcome{}, false
 	}
 	if backend, exists := d.world.backendAt(f.backendAddress, p.Protocol); backend != f.backend {
-		if exists || pinned && abortsPinnedSocket.In(d.world.book).Do(p) {
+		if f.broken { // the client has replaced the aborted socket
+			return candidate.Outcome{}, false
+		}
+		if f.broken = pinned && abortsPinnedSocket.In(d.world.book).Do(p); exists || f.broken {
 			return candidate.Outcome{Result: candidate.Refused}, true
 		}
 		return candidate.Outcome{Result: candidate.Dropped}, true

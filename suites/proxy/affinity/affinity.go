@@ -189,16 +189,8 @@ var _ = ginkgo.Describe("session affinity", func() {
 
 	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod is deleted", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
-			// No other check has this port. The pods come from the shared pool, and a node port that the proxy has leaked can still have one of them
-			// as a backend on the usual port. That would make this a test of a pod that backs two Services, by chance.
-			const ownPort = 8086
-			pods := make([]candidate.Pod, 3)
-			for i := range pods {
-				pods[i] = net.Start(ctx, candidate.Pod{
-					Node: net.Node(i), Labels: map[string]string{"app": "app"}, Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: ownPort}},
-				})
-			}
-			svc := net.Expose(ctx, kit.Exposed("app", check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, ownPort)), kit.Sticky(), kit.OnNodePorts()))
+			pods, port := kit.UnsharedBackends(ctx, net, "app", 8086, net.Node(0), net.Node(1), net.Node(2))
+			svc := net.Expose(ctx, kit.Exposed("app", port, kit.Sticky(), kit.OnNodePorts()))
 			expectOnlyAffectedClientsMove(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
 		})
 

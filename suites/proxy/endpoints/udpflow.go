@@ -7,6 +7,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -27,15 +28,6 @@ func toUDPFlows(net *check.Network, cases []check.Case) []check.Case {
 		}
 	}
 	return steady
-}
-
-// wantPodOrRefusal returns the expectation that a connected UDP socket reaches the pod, or gets an error that makes the application open a new
-// socket. Only "connection refused" counts, because an ordinary socket never sees other ICMP errors.
-func wantPodOrRefusal(pod candidate.Pod) check.Want {
-	moved := check.AnsweredBy(pod)
-	return check.Want{Text: moved.Text + ", or the socket is aborted", Shots: 1, Met: func(os []candidate.Outcome) bool {
-		return moved.Met(os) || slices.ContainsFunc(os, func(o candidate.Outcome) bool { return o.Result == candidate.Refused })
-	}}
 }
 
 // withContinuousTraffic returns copies of flows that also send 1,000 datagrams per second between probes. If a proxy clears a conntrack entry
@@ -68,6 +60,34 @@ func awaitSyncKeepingFlowsAlive(ctx context.Context, net *check.Network, clients
 	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, clients...) }, flows(anything)...)
 }
 
+// expectSocketsLeaveDeletedPod replaces the only endpoint of a Service, and expects connected sockets to reach the new one. The prober replaces
+// a socket that the proxy aborts, as an application would. "Connection refused" is not enough, because the ending pod sends that itself.
+func expectSocketsLeaveDeletedPod(ctx context.Context, net *check.Network, family corev1.IPFamily) {
+	ginkgo.GinkgoHelper()
+	old := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("old")}, Node: net.Node(1)})
+	next, client := net.Backends(ctx, "app", net.Node(1))[0], net.ClientPod(ctx, net.Node(0))
+	svc := kit.ExposeSelectorless(ctx, net, "app", check.WithFamilies(family))
+	slice := net.Slice(svc)
+	slice.AddressType, slice.Endpoints = discoveryv1.AddressType(family), []discoveryv1.Endpoint{check.Endpoint(old, family)}
+	slice = net.CreateSlice(ctx, slice)
+	connected := func(pod candidate.Pod) []check.Case {
+		cases := toUDPFlows(net, kit.ToClusterIP(svc, check.AnsweredBy(pod), client, check.Host(net.Node(0))))
+		for i := range cases {
+			cases[i].Unconnected = false
+			if c := cases[i]; family == corev1.IPv4Protocol {
+				c.Mapped, c.Connection = true, "IPv6 socket "+c.Connection
+				cases = append(cases, c)
+			}
+		}
+		return cases
+	}
+	startFlowsWhenReachable(ctx, net, "the Service is created", connected(old))
+	slice.Endpoints[0] = check.Endpoint(next, family)
+	net.UpdateSlice(ctx, slice)
+	net.Remove(ctx, old)
+	net.Expect(ctx, "the pod that served the sockets is replaced and deleted", connected(next)...)
+}
+
 // staleFlowTimeout is how long a UDP flow may still reach a removed endpoint after the nodes have applied the removal.
 const staleFlowTimeout = 10 * time.Second
 
@@ -98,32 +118,15 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			net.Expect(ctx, "the endpoint that served the flows is removed", steady(check.AnsweredBy(pods[1]))...)
 		})
 
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "does not leave a connected UDP socket sending to a deleted pod without an error", check.KeepsTimeline(),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves or aborts a connected UDP socket when its pod is deleted", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
-			old := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("old")}, Node: net.Node(1)})
-			next, client := net.Backends(ctx, "app", net.Node(1))[0], net.ClientPod(ctx, net.Node(0))
-			svc := kit.ExposeSelectorless(ctx, net, "app")
-			slice := net.CreateSlice(ctx, net.Slice(svc, old))
-			connected := func(want check.Want) []check.Case {
-				cases := toUDPFlows(net, kit.ToClusterIP(svc, want, client, check.Host(net.Node(0))))
-				for i := range cases {
-					cases[i].Unconnected = false
-					if c := cases[i]; c.To.Addr().Is4() {
-						c.Mapped, c.Connection = true, "IPv6 socket "+c.Connection
-						cases = append(cases, c)
-					}
-				}
-				return cases
-			}
-			startFlowsWhenReachable(ctx, net, "the Service is created", connected(check.AnsweredBy(old)))
-			slice.Endpoints = net.Slice(svc, next).Endpoints
-			net.UpdateSlice(ctx, slice)
-			net.Remove(ctx, old)
-			want := wantPodOrRefusal(next)
-			if net.Declared(spec.UDPFlows) == "follow" {
-				want = check.AnsweredBy(next)
-			}
-			net.Expect(ctx, "the pod that served the sockets is replaced and deleted", connected(want)...)
+			expectSocketsLeaveDeletedPod(ctx, net, net.PrimaryFamily())
+		})
+
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves or aborts a connected UDP socket of the secondary IP family when its pod is deleted",
+		check.DualStack(), check.KeepsTimeline(),
+		func(ctx context.Context, net *check.Network) {
+			expectSocketsLeaveDeletedPod(ctx, net, net.OtherFamily())
 		})
 
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "forwards an existing UDP flow once a Service without endpoints gets one", check.KeepsTimeline(),

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -16,6 +17,10 @@ import (
 )
 
 func allAddressesCIDR(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, 0).Masked() }
+
+var documentationRanges = map[corev1.IPFamily]netip.Prefix{
+	corev1.IPv4Protocol: netip.MustParsePrefix("192.0.2.0/24"), corev1.IPv6Protocol: netip.MustParsePrefix("2001:db8::/32"),
+}
 
 var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Needs(spec.RoutedClient), check.Long(),
@@ -76,7 +81,8 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 			}
 			svc, a := net.Expose(ctx, kit.Exposed("app", kit.Balanced())), []netip.Addr{net.ExternalAddress()}
 			kit.Announce(ctx, net, svc, a...)
-			nobody := kit.SingleAddress(a[0]) // no client has the load balancer's address
+			// No client has the load balancer's address. A range of the other IP family is valid, and matches no client either.
+			nobody := []netip.Prefix{kit.SingleAddress(a[0]), documentationRanges[net.OtherFamily()]}
 			balancer := kit.ToOutside(a, served, inside, outside)
 			others := append(kit.ClusterIPCalls(svc, served, inside), kit.Arrivals(net, 0, svc, nil, served)...)
 			net.Expect(ctx, "the Service is created", slices.Concat(balancer, others)...)
@@ -86,8 +92,8 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				cases  []check.Case
 			}{
 				{"loadBalancerSourceRanges is set to the clients' addresses", allowed, slices.Concat(balancer, others)},
-				{"loadBalancerSourceRanges changes to contain no client", []netip.Prefix{nobody}, others},
-				{"the clients' addresses are added to loadBalancerSourceRanges", append(allowed, nobody), slices.Concat(balancer, others)},
+				{"loadBalancerSourceRanges changes to contain no client", nobody, others},
+				{"the clients' addresses are added to loadBalancerSourceRanges", slices.Concat(allowed, nobody), slices.Concat(balancer, others)},
 				{"loadBalancerSourceRanges is removed", nil, slices.Concat(balancer, others)},
 			} {
 				ranges, err := json.Marshal(step.ranges)

@@ -52,11 +52,12 @@ var _ = ginkgo.Describe("while backends change", func() {
 
 	check.It(spec.ProxyBackendChangeLossless, "keeps established connections to an endpoint that becomes unready, or terminates and stops serving",
 		func(ctx context.Context, net *check.Network) {
-			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(1))
-			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnNodePorts())
+			pods, port := kit.UnsharedBackends(ctx, net, "app", 8087, net.Node(0), net.Node(1))
+			svc, client := kit.ExposeSelectorless(ctx, net, "app", port, kit.OnNodePorts()), net.ClientPod(ctx, net.Node(1))
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			paths := func(want check.Want, connection string) []check.Case {
-				cases := kit.Connections(append(kit.ToClusterIP(svc, want, client, check.Host(net.Node(1))), kit.Arrivals(net, 1, svc, nil, want)...))
+				cases := kit.Connections(kit.ToClusterIP(svc, want, client, check.Host(net.Node(1))))
+				cases = append(cases, check.Case{From: check.Outside(net.Node(1)), To: kit.OnNode(net, 1, svc), Want: want})
 				for i := range cases {
 					cases[i].Connection = connection
 				}

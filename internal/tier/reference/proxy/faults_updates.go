@@ -79,6 +79,12 @@ var updateFaults = []faultEdit{
 			next.Spec.LoadBalancerSourceRanges = nil
 		}
 	})},
+	{fault.New("source-ranges-stuck-with-other-family", "A change of loadBalancerSourceRanges is ignored if it has ranges of both IP families.",
+		spec.ProxyLoadBalancerSourceRangesAdmit), ignorePartOfUpdate(func(old, next *corev1.Service) {
+		if ranges := strings.Join(old.Spec.LoadBalancerSourceRanges, " "); strings.Contains(ranges, ".") && strings.Contains(ranges, ":") {
+			next.Spec.LoadBalancerSourceRanges = old.Spec.LoadBalancerSourceRanges
+		}
+	})},
 	{fault.New("old-service-keeps-endpoints", "On its cluster IP, a Service keeps the endpoints that it had in its first three minutes.",
 		spec.ProxyEndpointRemoved, spec.ProxyEndpointAdded), func(b *book) {
 		type key struct {
