@@ -207,7 +207,8 @@ var _ = ginkgo.Describe("session affinity", func() {
 			keeper := net.Expose(ctx, kit.Exposed("keeper", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(keeper, pods...))
 			svc, endpoints := createAffinityService(ctx, net, "app", pods...)
-			expectOnlyAffectedClientsMove(ctx, net, svc, pods, "a pod leaves the Service", func(_ candidate.Pod, left []candidate.Pod) { endpoints(left...) })
+			expectOnlyAffectedClientsMove(ctx, net, svc, pods, "a pod leaves the Service but still backs another one",
+				func(_ candidate.Pod, left []candidate.Pod) { endpoints(left...) })
 		})
 
 	check.It(spec.ProxyAffinityFirstPacket, "answers the first SYN or datagram of each new client with sessionAffinity ClientIP", func(ctx context.Context, net *check.Network) {

@@ -38,6 +38,18 @@ func (e *failureEvidence) hasOtherService() bool {
 	})
 }
 
+// otherServiceJustChanged reports whether the last step changed a Service other than the probed one, which existed before that step.
+func (e *failureEvidence) otherServiceJustChanged() bool {
+	states := e.Scenario.States
+	if len(states) < 2 {
+		return false
+	}
+	before, probed := states[len(states)-2].Services, func(v scenario.Service) bool { return v.ID == e.probe.Service }
+	return slices.ContainsFunc(before, probed) && slices.ContainsFunc(slices.Concat(before, e.lastState.Services), func(v scenario.Service) bool {
+		return !probed(v) && !unchangedByLastStep(e.Scenario, v.ID)
+	})
+}
+
 // updatedRequirement returns the requirement for the field that the check updates, or "" if the scenario has no update. A check with e.Plan set tests one
 // setting, such as sessionAffinity, but updates other fields too, so the result is also "" unless the shrunk scenario still changes that setting.
 func (e *failureEvidence) updatedRequirement() spec.ID {

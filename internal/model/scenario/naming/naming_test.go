@@ -99,3 +99,20 @@ func TestAnExternalIPIsUnreachableOnlyIfAnswersAreMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutageAfterAnotherServiceChangedIsFiledUnderIndependence(t *testing.T) {
+	state := func(ports ...int32) (s scenario.State) {
+		for id, port := range ports {
+			s.Services = append(s.Services, scenario.Service{ID: id, Families: "4", Ports: []scenario.Port{{Number: port}}})
+		}
+		s.Probes = []scenario.Probe{{From: scenario.FromPod, To: scenario.ToClusterIP}}
+		return s
+	}
+	check := Check{History: true, CanTest: func(spec.ID) bool { return true }}
+	for want, after := range map[spec.ID]scenario.State{spec.ProxyServicesIndependent: state(81, 80), spec.ProxyEveryWay: state(82, 81)} {
+		s := scenario.Scenario{States: []scenario.State{state(80, 81), after}}
+		if got := check.Name(Failure{Scenario: s, Broken: spec.ProxyClusterIPReachable, Reduction: PassesAlone, Unanswered: true}); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

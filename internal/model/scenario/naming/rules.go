@@ -29,6 +29,7 @@ func (e *failureEvidence) requirementCandidates() []requirementCandidate {
 			{true, e.Repeats},
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
 			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // use the check's own requirement: other checks cover basic reachability
+			{e.History && !e.isMinimal && e.Unanswered && e.targetsClusterIP && e.otherServiceJustChanged(), spec.ProxyServicesIndependent},
 			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
 			{!e.targetsClusterIP && !e.probe.Former && AboutLifecycle(e.Broken), clientReachabilityRequirement(e.probe)},
 			{coreOnExternalIP && e.probe.Wire == "", spec.ProxyExternalIPReachable},
