@@ -23,6 +23,9 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
       - run: hack/prepare-runner.sh lab kind
       - uses: actions/cache@v6
         with:

@@ -47,6 +47,9 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
       - if: ${{ matrix.step != 'kind-quick' }}
         run: hack/prepare-runner.sh lab
       # The README's first command has to work with Ubuntu's default.

@@ -235,7 +235,8 @@ func TestWorkflowsInstallTheLatestPatchOfGo(t *testing.T) {
 
 // Older versions of these actions run on Node.js 20, which makes GitHub print warnings in our users' workflows.
 func TestActionAndWorkflowsUseActionsOnNode24(t *testing.T) {
-	oldest := map[string]int{"cache": 5, "checkout": 5, "deploy-pages": 5, "download-artifact": 7, "setup-go": 6, "upload-artifact": 6, "upload-pages-artifact": 5}
+	oldest := map[string]int{"cache": 5, "checkout": 5, "deploy-pages": 5, "download-artifact": 7, "setup-go": 6, "setup-node": 6,
+		"upload-artifact": 6, "upload-pages-artifact": 5}
 	paths, _ := filepath.Glob("../../.github/workflows/*.yaml") // the pattern is valid
 	for _, path := range append(paths, "../../action.yml") {
 		for _, use := range regexp.MustCompile(`uses: actions/(\S+)@v(\d+)`).FindAllStringSubmatch(mustReadFile(t, path), -1) {

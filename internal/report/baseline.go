@@ -298,7 +298,7 @@ func (u *baselineUpdate) accept(m *baselineRun, c *bug.Case, check string, patte
 		return e.Requirement == id && e.Check == check && e.Checks == "" && !e.acceptsNothing() && e.Observed == pattern.Observed && (e.added || !e.Typed())
 	})
 	if e == nil {
-		e = u.entryFor(m, id, c.Observed)
+		e = u.entryFor(m, id, cmp.Or(cmp.Or(m.BugTitles(c.Requirement)...), c.Observed))
 		e.Pattern, e.Check, e.added = pattern, check, true
 		u.noteAdded("added an entry for %s", id)
 	}

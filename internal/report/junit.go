@@ -50,7 +50,7 @@ type junitCase struct {
 	Skipped   *junitMessage `xml:"skipped"`
 	Output    string        `xml:"system-out,omitempty"`
 	// Flaky follows the output, where the verification of a report stops reading a test case.
-	Flaky []junitMessage `xml:"flakyFailure"`
+	Flaky []junitFlake `xml:"flakyFailure"`
 
 	seconds float64
 }

@@ -26,7 +26,8 @@ var junitSchema = map[string]junitElement{
 	"properties":   {nil, nil, []string{"property"}},
 	"property":     {[]string{"name", "value"}, nil, nil},
 	"testcase":     {[]string{"name"}, []string{"time", "classname", "group"}, []string{"skipped", "error", "failure", "flakyFailure", "system-out", "system-err"}},
-	"flakyFailure": {[]string{"type"}, []string{"message"}, nil},
+	"flakyFailure": {[]string{"type"}, []string{"message"}, []string{"stackTrace"}},
+	"stackTrace":   {},
 	"failure":      {nil, []string{"type", "message"}, nil},
 	"error":        {nil, []string{"type", "message"}, nil},
 	"skipped":      {nil, []string{"type", "message"}, nil},
@@ -79,7 +80,7 @@ func TestJUnitFollowsTheSchemaOfJenkins(t *testing.T) {
 			stack = stack[:len(stack)-1]
 		}
 	}
-	for _, name := range []string{"testsuites", "testsuite", "properties", "testcase", "failure", "error", "skipped", "flakyFailure", "system-out"} {
+	for _, name := range []string{"testsuites", "testsuite", "properties", "testcase", "failure", "error", "skipped", "flakyFailure", "stackTrace", "system-out"} {
 		if !seen[name] {
 			t.Errorf("the report shows no %s", name)
 		}

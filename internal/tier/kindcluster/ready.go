@@ -49,7 +49,7 @@ func clientFromKubeconfig(kubeconfig string) (apiclient.Interface, error) {
 	return client, nil
 }
 
-// reapplyZoneLabels removes and restores the zone labels of a new cluster's nodes. Before 1.38, kube-proxy can miss a label that exists when
+// reapplyZoneLabels removes and restores the zone labels of a new cluster's nodes. Older releases of kube-proxy can miss a label that exists when
 // it starts, but it notices a label change (see the known deviations of the check proxy-topology-hints-used).
 func reapplyZoneLabels(ctx context.Context, kubeconfig string) error {
 	client, err := clientFromKubeconfig(kubeconfig)

@@ -71,22 +71,26 @@ var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", f
 	check.It(spec.ProxyGapFollowed, "catches up on pod readiness changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			node := kit.Stoppable(ctx, net)
-			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
+			all, client := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(0)), net.ClientPod(ctx, node.Name)
+			pods, late := all[:2], all[2]
 			net.SetReady(ctx, pods[1], false)
+			net.SetReady(ctx, late, false)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			paths := func(want check.Want) []check.Case {
 				return append(kit.ToClusterIP(svc, want, client, check.Host(node.Name)), kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, want)...)
 			}
-			net.Expect(ctx, "one of two endpoints is ready", paths(kit.OnlyBy(2, pods[0]))...)
+			net.Expect(ctx, "one of three endpoints is ready", paths(kit.OnlyBy(3, pods[0]))...)
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			net.SetReady(ctx, pods[1], true)
-			kit.ExpectListed(ctx, net, svc, "both endpoints are ready", pods...)
+			kit.ExpectListed(ctx, net, svc, "two endpoints are ready", all...)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 			net.Expect(ctx, "the proxy is started", paths(check.AnsweredByEach(pods...))...)
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			net.SetReady(ctx, pods[0], false)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-			net.Expect(ctx, "the proxy is restarted", paths(kit.OnlyBy(2, pods[1]))...)
+			net.Expect(ctx, "the proxy is restarted", paths(kit.OnlyBy(3, pods[1]))...)
+			net.SetReady(ctx, late, true)
+			net.Expect(ctx, "an endpoint that was unready while the proxy restarted becomes ready", paths(check.AnsweredByEach(pods[1], late))...)
 		})
 })
 
