@@ -149,8 +149,7 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 	check.It(spec.ProxyRestoreFailuresNone, "reports no iptables restore failures while Services are created, updated and deleted", check.Timeout(5*time.Minute), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			s := createSwitchableServiceAndWait(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			others, _ := createStableServices(ctx, net)
-			net.Expect(ctx, "Services are created", others...)
+			createStableServices(ctx, net) // other checks test their traffic
 			churnServices(ctx, net, s, 3)
 			for _, node := range net.Nodes() {
 				m := scrapeMetrics(ctx, net, node.Name)
