@@ -1,4 +1,4 @@
-# The bugs of Cilium v1.20.2 that --smoke finds, and most that --quick finds, for --expectations. ../README.md has their source lines.
+# The bugs of Cilium v1.20.2 that --smoke and --quick find, for --expectations. ../README.md has their source lines.
 # `conformance report baseline` wrote this file from runs of both, and the reasons were added.
 format: 3
 seed: 1
@@ -6,11 +6,13 @@ catalogue: 34
 deviations:
 - requirement: proxy-internal-local-node-endpoints
   reason: Clients stay with a pod on another node when a traffic policy becomes Local. See ../defects/proxy-internal-local-node-endpoints.md.
+  also: proxy-external-local-node-endpoints
   checks:
   - proxy-affinity-client-ip-11
   - proxy-affinity-client-ip-9
 - requirement: proxy-affinity-backend-lost
   reason: Clients stay with a pod that left their Service, if another Service or a leaked node port still has it. See ../defects/proxy-affinity-backend-lost.md.
+  also: [proxy-affinity-client-ip, proxy-health-check-local-endpoints]
   checks:
   - proxy-affinity-backend-lost-3
   - proxy-affinity-client-ip-11
@@ -18,6 +20,7 @@ deviations:
 - requirement: proxy-affinity-backend-lost
   intermittent: true
   reason: Clients stay with a pod that left their Service, if another Service or a leaked node port still has it. See ../defects/proxy-affinity-backend-lost.md.
+  also: proxy-affinity-client-ip
   checks:
   - proxy-affinity-client-ip-9
   - proxy-internal-local-node-endpoints-6
@@ -40,6 +43,7 @@ deviations:
   reason: A node port outlives its Service if externalTrafficPolicy changed from Local to Cluster.
   checks:
   - proxy-external-local-node-endpoints-3
+  - proxy-service-removed-4
 - requirement: proxy-external-local-silent
   reason: A node without local endpoints rejects external traffic.
 - requirement: proxy-health-check-per-family
@@ -68,6 +72,7 @@ deviations:
   - proxy-externalname-not-proxied-1
 - requirement: proxy-services-independent
   reason: Two Services cannot swap ports on a shared IP. See ../defects/proxy-services-independent.md.
+  also: [proxy-captures-port, proxy-clusterip-reachable, proxy-udp-forwarded]
   checks:
   - proxy-loadbalancer-address-shared-3
 - requirement: proxy-external-ip-from-pod
@@ -138,6 +143,7 @@ deviations:
   reason: internalTrafficPolicy also applies to in-cluster traffic to node ports and load balancer IPs.
   checks:
   - proxy-internal-local-from-cluster-1
+  - proxy-internal-local-from-cluster-2
 - requirement: proxy-loadbalancer-source-ranges-external-ips
   reason: Source ranges also restrict external IPs.
   checks:
@@ -150,3 +156,5 @@ deviations:
   reason: The proxy does not fall back to the zone, then to all endpoints, with trafficDistribution PreferSameNode.
   checks:
   - proxy-traffic-distribution-node-falls-back-1
+- requirement: proxy-loadbalancer-address-shared
+  reason: Two Services cannot swap ports on a shared IP. See ../defects/proxy-services-independent.md.
