@@ -108,8 +108,8 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		r := byID[id]
-		if claim.OnlyFeatures && r.Verdict == NotApplicable && r.needsUnclaimed {
-			r.Verdict, r.Incomplete = NotTested, true
+		if claim.OnlyFeatures && r.needsUnclaimed {
+			r.Verdict, r.Incomplete = Worse(r.Verdict, NotTested), true
 		}
 		r.Incomplete = r.Incomplete || r.hasWeakEvidence && !r.hasFullEvidence
 		if slices.Contains(claim.KnownBroken, id) && r.Verdict != NotApplicable {

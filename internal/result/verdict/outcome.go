@@ -125,7 +125,7 @@ type Claim struct {
 	Missing []spec.ID
 	// Partial says that only some checks were selected, and Unfinished that the run was interrupted or lost a component.
 	Partial, Unfinished bool
-	// OnlyFeatures says that profiles are claimed without core. A requirement whose checks all need more than that is then not tested.
+	// OnlyFeatures says that profiles are claimed without core. A requirement whose checks need more than that is then not tested, or only in part.
 	OnlyFeatures bool
 	// Shard says that other shards have the rest of the checks.
 	Shard bool

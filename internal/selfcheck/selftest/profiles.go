@@ -12,6 +12,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/reference/fault"
 )
 
+// needAnotherFeature lists the MUSTs whose faults all need a feature outside their profile, and that feature.
+var needAnotherFeature = map[spec.ID]string{
+	spec.APIExternalNameType: spec.FeatureWarnings, spec.ProxyServiceRecreated: spec.FeatureEndpointControllers, spec.ProxyVIPForEveryType: spec.FeatureNodePort,
+}
+
 // testProfileAlone claims only profile p (law 7). The reference must pass, and each MUST of p must then catch its faults or be reported as not tested.
 // A fault can also need a feature that p does not include, such as affinity on node ports. It is exempt if its MUSTs catch other faults.
 func (s *session) testProfileAlone(ctx context.Context, p spec.Profile) {
@@ -44,12 +49,16 @@ func (s *session) testProfileAlone(ctx context.Context, p spec.Profile) {
 		s.recordTrial(ctx, Trial{Law: 7, Profile: p, Faults: j.Faults})
 	})
 	for _, f := range missed {
-		t := Trial{Law: 7, Profile: p, Faults: []string{f.Name}, Exempt: "the report says that its MUSTs are not tested"}
-		tested := filter(ownMusts(f), func(id spec.ID) bool { return verdicts[id].Verdict != result.NotJudged })
-		if blind := filter(tested, func(id spec.ID) bool { return !slices.Contains(guarded, id) }); len(blind) > 0 {
+		t := Trial{Law: 7, Profile: p, Faults: []string{f.Name}, Exempt: "the report says that its MUSTs are not tested, or only in part"}
+		// Core also has rules, such as those of externalTrafficPolicy, that apply only with one of several optional features.
+		tested := filter(ownMusts(f), func(id spec.ID) bool {
+			v := verdicts[id]
+			return v.Verdict != result.NotJudged && !v.InPart && (p != spec.ProfileCore || v.Verdict != result.NotApplicable)
+		})
+		if blind := filter(tested, func(id spec.ID) bool { return !slices.Contains(guarded, id) && needAnotherFeature[id] == "" }); len(blind) > 0 {
 			t.Exempt, t.Problem = "", fmt.Sprintf("%s is %s, but catches no fault", blind[0], verdicts[blind[0]].Verdict)
 		} else if len(tested) > 0 {
-			t.Exempt = "its MUSTs catch other faults; a wider claim catches it with " + s.catchingCheckID(f)
+			t.Exempt = "a wider claim catches it with " + s.catchingCheckID(f)
 		}
 		s.recordTrial(ctx, t)
 	}
