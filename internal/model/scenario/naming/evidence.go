@@ -39,9 +39,10 @@ func (e *failureEvidence) hasOtherService() bool {
 }
 
 // otherServiceJustChanged reports whether the last step changed a Service other than the probed one, which existed before that step.
+// It is false if a node changes too, because that may be the cause.
 func (e *failureEvidence) otherServiceJustChanged() bool {
 	states := e.Scenario.States
-	if len(states) < 2 {
+	if len(states) < 2 || slices.ContainsFunc(states, func(s scenario.State) bool { return s.Node != scenario.Node{} }) {
 		return false
 	}
 	before, probed := states[len(states)-2].Services, func(v scenario.Service) bool { return v.ID == e.probe.Service }
