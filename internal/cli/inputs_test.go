@@ -39,7 +39,7 @@ func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {
 	for args, want := range map[string]string{
 		"--smoke --focus " + api + "," + traffic:                                `--focus "` + traffic + `" has no check in --smoke`,
 		"--smoke --shard 1/1 --focus " + api + "," + traffic:                    "has no check in --smoke",
-		"--quick --focus " + api + ",proxy-gap-followed:*":                      "has no check in --quick",
+		"--quick --focus " + api + ",proxy-restart-keeps-traffic:*":             "has no check in --quick",
 		"--smoke --seed 7 --focus proxy-gap-foll*":                              "or run:\n  conformance run --seed 7 --focus 'proxy-gap-foll*'",
 		"--suite proxy --focus " + api + "," + traffic:                          `--focus "` + api + `" has no check in the suites of --suite`,
 		"--implementation " + proxyOnly + " --focus " + api + "," + traffic:     "has no check in the suites of the implementation file",

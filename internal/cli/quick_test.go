@@ -26,7 +26,7 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 	if n := len(p.Declarations.Selected()); n != len(quick.Checks()) {
 		t.Errorf("%d checks are selected, want %d", n, len(quick.Checks()))
 	}
-	if clusters, err := f.kind.planClusters(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers != 2 || clusters[0].Spares != 0 {
+	if clusters, err := f.kind.planClusters(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers != 2 || clusters[0].Spares != 1 {
 		t.Errorf("clusters %+v, error %v", clusters, err)
 	}
 }

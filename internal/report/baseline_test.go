@@ -116,7 +116,8 @@ func TestAnEmptyFileIsAStrictGate(t *testing.T) {
 	var summary strings.Builder
 	job.WriteSummary(&summary, Palette{})
 	if reportOf(results...).ExitCode() != 0 || job.Verdict != NewFailure ||
-		!strings.HasPrefix(summary.String(), "verdict: 1 new failure, the proxy ") || !strings.Contains(summary.String(), string(shouldID)+") (exit code 1)\n") {
+		!strings.HasPrefix(summary.String(), "verdict: 1 new failure, with externalTrafficPolicy: Local, ") ||
+		!strings.Contains(summary.String(), string(shouldID)+") (exit code 1)\n") {
 		t.Errorf("%s\n%s", job.Verdict, &summary)
 	}
 }
