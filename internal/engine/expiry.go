@@ -149,16 +149,7 @@ func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.reportedCase.Facts.Observed == bug.AffinityKept }
 	for i := slices.IndexFunc(all, kept); i >= 0; i = slices.IndexFunc(all, kept) {
-		stuck, plain := all[i], scenario.Clone(all[i].scenario)
-		for _, state := range plain.States {
-			for k := range state.Services {
-				state.Services[k].Affinity, state.Services[k].AffinityTimeout = false, 0
-				state.Services[k].Distribution = "" // with topology hints, an uneven spread would break only a SHOULD
-			}
-			for k := range state.Probes {
-				state.Probes[k].Brief = false
-			}
-		}
+		stuck, plain := all[i], withoutAffinity(all[i].scenario)
 		found := d.runWithPortRetries(ctx, []scenario.Scenario{plain}, true)
 		if len(found) != 1 || found[0].isControl || found[0].reportedCase.Facts.Observed != bug.Unbalanced {
 			break
@@ -175,6 +166,21 @@ func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []
 		}), found[0])
 	}
 	return all
+}
+
+// withoutAffinity returns a copy of s in which each probe reaches every backend that it may use.
+func withoutAffinity(s scenario.Scenario) scenario.Scenario {
+	plain := scenario.Clone(s)
+	for _, state := range plain.States {
+		for k := range state.Services {
+			state.Services[k].Affinity, state.Services[k].AffinityTimeout = false, 0
+			state.Services[k].Distribution = "" // with topology hints, an uneven spread would break only a SHOULD
+		}
+		for k := range state.Probes {
+			state.Probes[k].Brief = false
+		}
+	}
+	return plain
 }
 
 // toPlainClusterIPScenario returns a scenario with a plain ClusterIP Service that has the final ports and endpoints of s, probed from a pod.

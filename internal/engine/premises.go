@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// copiesWithAffinity is how many copies of a scenario with session affinity must pass. A client can be pinned to a correct backend by chance.
+// copiesWithAffinity is how many copies of a scenario with session affinity must pass. Some bugs show only if a client is pinned to a certain backend.
 const copiesWithAffinity = 4
 
 // premiseTrial is a failed scenario without the special case, such as an unset condition, that its failures are named after.
@@ -67,27 +67,34 @@ func addPremiseTrial(trials []*premiseTrial, f finding, plain scenario.Scenario)
 	return trials
 }
 
+// scenarios returns the scenarios that must all pass before the premise is blamed. With session affinity, each client tries only one backend,
+// which can be a working one by chance. A copy without affinity tries them all.
+func (t *premiseTrial) scenarios() []scenario.Scenario {
+	once := []scenario.Scenario{t.scenario}
+	if v := t.scenario.States[len(t.scenario.States)-1].Service(t.probes[0].Service); v == nil || !v.Affinity {
+		return once
+	}
+	return append(slices.Repeat(once, copiesWithAffinity), withoutAffinity(t.scenario))
+}
+
 func (st *Stage) runPremiseTrials(ctx context.Context, trials []*premiseTrial) {
 	ginkgo.GinkgoHelper()
-	var runs []*premiseTrial
+	var scenarios []scenario.Scenario
+	var owners []*premiseTrial
 	for _, t := range trials {
-		runs = append(runs, t)
-		if v := t.scenario.States[len(t.scenario.States)-1].Service(t.probes[0].Service); v != nil && v.Affinity {
-			runs = append(runs, slices.Repeat([]*premiseTrial{t}, copiesWithAffinity-1)...)
+		for _, s := range t.scenarios() {
+			scenarios, owners = append(scenarios, s), append(owners, t)
 		}
 	}
 	width := st.maxBatchSize()
 	if st.env.Node != nil { // the scenarios of a batch share their node events
 		width = 1
 	}
-	for batch := range slices.Chunk(runs, width) {
-		var scenarios []scenario.Scenario
-		for _, t := range batch {
-			scenarios = append(scenarios, t.scenario)
+	for batch := range slices.Chunk(scenarios, width) {
+		for i, m := range st.runBatch(ctx, batch, true)[:len(batch)] {
+			owners[i].found = append(owners[i].found, m.findings...)
 		}
-		for i, m := range st.runBatch(ctx, scenarios, true)[:len(batch)] {
-			batch[i].found = append(batch[i].found, m.findings...)
-		}
+		owners = owners[len(batch):]
 	}
 }
 
