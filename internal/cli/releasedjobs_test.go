@@ -16,7 +16,12 @@ import (
 )
 
 // A CI job that passed with a baseline passes again after the upgrade step, and a job with a new bug still fails.
-func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
+func TestReleasedFocusedJobsKeepTheirExitCodes(t *testing.T) { runReleasedJobs(t, true) }
+
+func TestReleasedWholeJobsKeepTheirExitCodes(t *testing.T) { runReleasedJobs(t, false) }
+
+// runReleasedJobs runs the jobs that have --focus, or the others, which take far longer.
+func runReleasedJobs(t *testing.T, focused bool) {
 	effort.Sweep(t)
 	t.Parallel()
 	for _, path := range filesOfPastReleases(t, "jobs.yaml") {
@@ -29,6 +34,9 @@ func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
 		}
 		release := filepath.Dir(path)
 		for _, job := range jobs {
+			if strings.Contains(job.Command, "--focus") != focused {
+				continue
+			}
 			t.Run(filepath.Base(release)+"/"+job.Name, func(t *testing.T) {
 				t.Parallel()
 				dir, arguments := t.TempDir(), append(strings.Fields(job.Command), "--run-listed") // many focus on the listed checks
