@@ -70,23 +70,40 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 		// With the first fault, external IPs never work. That must not hide the second fault, which loses an update of the same Service.
 		"external-ips-not-served,node-port-outlives-type": {spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable},
 	} {
-		dir := t.TempDir()
-		stdout, stderr, _ := runConformance(t, dir, "run", "--fault", faults, "--focus", "*generated: routes traffic correctly after each update of *", "--focus", "*pairs of field values* ?", "--report-dir", "out")
-		r, err := report.Open(filepath.Join(dir, "out"))
-		if err != nil {
-			t.Fatalf("%s: %v\n%s%s", faults, err, stdout, stderr)
-		}
-		var blamed []spec.ID
-		for _, c := range r.Checks {
-			if c.Failure != nil {
-				blamed = append(blamed, c.Failure.Violated...)
-			}
-		}
-		blamed = slices.Compact(slices.Sorted(slices.Values(blamed)))
+		blamed := blamedBy(t, "--seed", "1", "--fault", faults,
+			"--focus", "*generated: routes traffic correctly after each update of *", "--focus", "*pairs of field values* ?")
 		if !slices.Equal(blamed, want) {
 			t.Errorf("%s: blamed %v, want %v", faults, blamed, want)
 		}
 	}
+}
+
+// The scenario has an unset condition and a Local internal policy. Without either, a few requests can all reach the one backend that works.
+func TestARerunThatMissesTheFailingBackendBlamesNoPremise(t *testing.T) {
+	t.Parallel()
+	for _, seed := range effort.Cases([]string{"5", "6", "7"}) {
+		blamed := blamedBy(t, "--seed", seed, "--parallel", "1", "--fault", "pod-far-balancer", "--focus", "proxy-every-way-7")
+		if want := []spec.ID{spec.ProxyLoadBalancerFromCluster}; !slices.Equal(blamed, want) {
+			t.Errorf("seed %s: blamed %v, want %v", seed, blamed, want)
+		}
+	}
+}
+
+// blamedBy returns the sorted requirements that a run with these flags fails.
+func blamedBy(t *testing.T, flags ...string) (blamed []spec.ID) {
+	t.Helper()
+	dir := t.TempDir()
+	stdout, stderr, _ := runConformance(t, dir, append([]string{"run", "--report-dir", "out"}, flags...)...)
+	r, err := report.Open(filepath.Join(dir, "out"))
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", flags, err, stdout, stderr)
+	}
+	for _, c := range r.Checks {
+		if c.Failure != nil {
+			blamed = append(blamed, c.Failure.Violated...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(blamed)))
 }
 
 func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {

@@ -83,7 +83,9 @@ func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, false) == "" }}
 			want.Text, want.Shots = describeExpected(m.env, &out)
 			want.AboutSource, want.AboutPort = out.KeepsSource, out.Port != scenario.BackendPort && out.Backends != 0
-			if v := m.States[index].Service(p.Service); out.Backends != 0 && v != nil && !v.Affinity && !p.Flow && !p.SamePort && listsOtherBackends(&m.States[index], p, &out) {
+			// If a rerun of a failure passes, what it left out is blamed. It must not pass only because it missed the backend that failed.
+			meetsAll := st.isDiagnosing && countsInResults && !m.isControl || listsOtherBackends(&m.States[index], p, &out)
+			if v := m.States[index].Service(p.Service); meetsAll && out.Backends != 0 && v != nil && !v.Affinity && !p.Flow && !p.SamePort {
 				want.Shots = max(want.Shots, check.TrialsUntil(1/float64(out.Backends.Len()+1)))
 			} else if p.Brief {
 				want.Shots = min(want.Shots, requestsPerBriefProbe)
